@@ -15,14 +15,24 @@ public sealed partial class ChannelPublisher
 {
     private const int MaxStackBytes = 256;
 
+    /// <summary>A batch may grow to this size to keep a run together.</summary>
+    private const int MaxRunBytes = 1 << 20;
+
+    private volatile bool _hasLackedRoom;
+
     /// <inheritdoc/>
     public ISubjectCapture? Capture { get; set; }
 
+    /// <summary>Whether the stream refuses new messages at a limit of its own. Null if the channel keeps the order of a run itself, or has no runs.</summary>
+    public Func<bool>? HasLimit { get; set; }
+
     /// <summary>
-    /// Whether the messages of a run that do not fit into the batch of its first one are held back. Otherwise room that appears between two batches lets them
-    /// overtake the earlier ones.
+    /// Whether the messages of a run that do not get into the batch of its first one are held back. Otherwise room that appears between two batches lets them
+    /// overtake the earlier ones. It costs speed, so a stream that is never full does without.
     /// </summary>
-    public bool KeepsRunsTogether { get; set; }
+    private bool KeepsRunsTogether => HasLimit is { } hasLimit && (_hasLackedRoom || hasLimit());
+
+    private ulong OpenNumber => _nextNumber + (ulong)_closed.Count;
 
     /// <summary>As <see cref="TryAdd"/>, for a message that a stream has captured by the subject <paramref name="publishedOn"/>.</summary>
     public bool TryAddCaptured(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> publishedOn) =>
@@ -41,6 +51,11 @@ public sealed partial class ChannelPublisher
 
     async Task<bool> IPublishTarget.HasLeaderAsync()
     {
+        if (Capture?.IsMoving == true)
+        {
+            return false;
+        }
+
         try
         {
             await channels.ReadAsync(channel, new MessageQuery(Sequence: long.MaxValue));
@@ -55,25 +70,44 @@ public sealed partial class ChannelPublisher
     private bool TryAddWithTicket(StreamingConnection sender, RefusalNotes notes, in NewRecord message, ReadOnlySpan<byte> publishedOn)
     {
         var ticket = notes.Ticket;
-        if (!notes.IsHeldBack(this))
+        var isMoving = ticket != RefusalNotes.NoTicket && Capture?.IsMoving == true;
+        if (!isMoving && !notes.IsHeldBack(this))
         {
             var length = sizeof(int) + publishedOn.Length;
             var inbox = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
             MemoryMarshal.Write(inbox, ticket);
             publishedOn.CopyTo(inbox[sizeof(int)..]);
-            lock (_gate)
+            if (ticket == RefusalNotes.NoTicket || !KeepsRunsTogether)
             {
-                CloseIfTooLarge(message);
-                if (!KeepsRunsTogether || notes.TryJoinBatch(this, number: _nextNumber + (ulong)_closed.Count))
-                {
-                    return TryAddToBatch(sender, message, inbox);
-                }
+                return TryAddToBatch(sender, message, inbox);
+            }
+
+            if (TryAddToRun(sender, notes, message, inbox) is { } isTaken)
+            {
+                return isTaken;
             }
         }
 
-        notes.AddUnsent(new(ticket, new PublishVerdict(Place: 0, PublishRefusal.None), this, message.Hold()) { PublishedOn = publishedOn.ToArray() });
+        var verdict = new PublishVerdict(Place: 0, isMoving ? PublishRefusal.LeadershipLost : PublishRefusal.None);
+        notes.AddUnsent(new(ticket, verdict, this, message.Hold()) { PublishedOn = publishedOn.ToArray() });
         sender.OnPublishNotSent(message.Cost);
         return true;
+    }
+
+    /// <summary>As <see cref="TryAddToBatch"/>; null if the batch with the earlier messages of the run has left, or is too large.</summary>
+    private bool? TryAddToRun(StreamingConnection sender, RefusalNotes notes, in NewRecord message, ReadOnlySpan<byte> inbox)
+    {
+        lock (_gate)
+        {
+            if (notes.FindBatch(this) is { } number)
+            {
+                return number == OpenNumber && Fits(message, MaxRunBytes) ? TryAddToBatch(sender, message, inbox, MaxRunBytes) : null;
+            }
+
+            var isTaken = TryAddToBatch(sender, message, inbox);
+            notes.NoteBatch(this, OpenNumber);
+            return isTaken;
+        }
     }
 
     private void NoteRefusals(
@@ -97,6 +131,11 @@ public sealed partial class ChannelPublisher
             }
 
             first = count++ == 0 ? verdict : first;
+            if (RefusedPublish.LacksRoom(verdict))
+            {
+                _hasLackedRoom = true;
+            }
+
             if (error is null && (!notes.IsRepeating || verdict.NeverFits))
             {
                 Count(verdict.Reason, isTold: false);

@@ -121,7 +121,7 @@ public sealed partial class ChannelPublisher(
     public bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox) =>
         sender.Refusals is { } notes ? TryAddWithTicket(sender, notes, message, publishedOn: []) : TryAddToBatch(sender, message, ackInbox);
 
-    private bool TryAddToBatch(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
+    private bool TryAddToBatch(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox, int batchBytes = TargetBatchBytes)
     {
         lock (_gate)
         {
@@ -130,7 +130,11 @@ public sealed partial class ChannelPublisher(
                 return false;
             }
 
-            CloseIfTooLarge(message);
+            if (!Fits(message, batchBytes))
+            {
+                Close();
+            }
+
             _open.Add(sender, message, ackInbox);
             return true;
         }
@@ -227,13 +231,7 @@ public sealed partial class ChannelPublisher(
     }
 
     /// <summary>Under the gate.</summary>
-    private void CloseIfTooLarge(in NewRecord next)
-    {
-        if (_open.Length + next.Headers.Length + next.Payload.Length > TargetBatchBytes)
-        {
-            Close();
-        }
-    }
+    private bool Fits(in NewRecord next, int batchBytes) => _open.Length + next.Headers.Length + next.Payload.Length <= batchBytes;
 
     /// <summary>Under the gate: closes the open batch, unless it is empty.</summary>
     private void Close()

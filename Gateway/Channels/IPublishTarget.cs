@@ -22,6 +22,9 @@ public interface IPublishTarget
 /// <summary>A stream as the owner of its subjects, which it can lose while a message waits for it. Any thread.</summary>
 public interface ISubjectCapture
 {
+    /// <summary>Whether it is being handed over to another cluster, for which it has to come to rest.</summary>
+    bool IsMoving => false;
+
     bool Captures(ReadOnlySpan<byte> subject);
 
     /// <summary>

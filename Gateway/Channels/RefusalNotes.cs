@@ -48,6 +48,9 @@ public sealed class RefusalNotes
     /// <summary>The batch in which each channel has got the messages of this run.</summary>
     private readonly List<(IPublishTarget Channel, ulong Number)> _batches = [];
 
+    /// <summary>The channels for which a message of this run was not sent, so that no later one may be.</summary>
+    private readonly List<IPublishTarget> _stopped = [];
+
     private List<RefusedPublish>? _refused;
     private List<RefusedPublish>? _unsent;
     private volatile Held? _held;
@@ -62,7 +65,7 @@ public sealed class RefusalNotes
     /// <summary>Whether the sender only repeats messages whose refusal has been announced.</summary>
     public bool IsRepeating { get; init; }
 
-    public bool HasAny => Volatile.Read(ref _refused) is not null;
+    public bool HasAny => Volatile.Read(ref _refused) is not null || Volatile.Read(ref _unsent) is not null;
 
     /// <summary>Names the messages that the sender holds back. Later runs for their channels are noted as refused, and not sent. Any thread.</summary>
     public void HoldBack(RefusedPublish[] waiting) =>
@@ -73,31 +76,33 @@ public sealed class RefusalNotes
     {
         (Run, _heldInRun) = (Run + 1, _held);
         _batches.Clear();
+        _stopped.Clear();
     }
 
-    /// <summary>False if an earlier message of this run is in another batch of the channel. On the sender's read loop only.</summary>
-    public bool TryJoinBatch(IPublishTarget channel, ulong number)
+    /// <summary>The number of the batch that has the first message of this run for a channel; null if there is none. On the sender's read loop only.</summary>
+    public ulong? FindBatch(IPublishTarget channel)
     {
-        if (Ticket == NoTicket)
-        {
-            return true;
-        }
-
         foreach (var batch in _batches)
         {
             if (batch.Channel == channel)
             {
-                return batch.Number == number;
+                return batch.Number;
             }
         }
 
-        _batches.Add((channel, number));
-        return true;
+        return null;
     }
+
+    public void NoteBatch(IPublishTarget channel, ulong number) => _batches.Add((channel, number));
 
     /// <summary>Notes a message that waits behind those that were sent, whose refusals may be yet to come. On the sender's read loop only.</summary>
     public void AddUnsent(RefusedPublish waiting)
     {
+        if (!_stopped.Contains(waiting.Channel!))
+        {
+            _stopped.Add(waiting.Channel!);
+        }
+
         lock (_gate)
         {
             (_unsent ??= []).Add(waiting);
@@ -146,8 +151,11 @@ public sealed class RefusalNotes
     /// Whether the message that is being published must wait behind others for its channel, or behind some that have lost their stream and may be
     /// redirected there. On the sender's read loop only.
     /// </summary>
-    public bool IsHeldBack(IPublishTarget channel) => _heldInRun is { } held && Ticket != NoTicket
-        && (held.Channels.Contains(channel) || (channel.Capture is not null && Array.Exists(held.Messages, static one => one.HasLostItsStream)));
+    public bool IsHeldBack(IPublishTarget channel) => Ticket != NoTicket && (_stopped.Contains(channel) || _heldInRun?.Blocks(channel) == true);
 
-    private sealed record Held(RefusedPublish[] Messages, IPublishTarget[] Channels);
+    private sealed record Held(RefusedPublish[] Messages, IPublishTarget[] Channels)
+    {
+        public bool Blocks(IPublishTarget channel) =>
+            Channels.Contains(channel) || (channel.Capture is not null && Array.Exists(Messages, static one => one.HasLostItsStream));
+    }
 }

@@ -93,6 +93,30 @@ public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixtu
         Assert.Equal(Enumerable.Range(1, count), (await ReadAsync()).Select(int.Parse).Order());
     }
 
+    /// <summary>A stream is handed over only once it has come to rest.</summary>
+    [Fact]
+    public async Task A_busy_device_does_not_keep_a_stream_from_moving()
+    {
+        var stream = await CreateAsync("east", new());
+        using var device = await ConnectAsync(servers.Port, 5);
+        var (count, window) = (0, 20);
+        await stream.UpdateAsync(stream.Info.Config with { Placement = new() { Cluster = "west" } });
+        var moved = servers.Regions["east", 0].WaitForLogAsync($"Stream {_name} has moved");
+        for (var answered = 0; answered < count || !moved.IsCompleted; await device.ExpectAckAsync(PubAck, IdOf(++answered)))
+        {
+            while (count < answered + window && !moved.IsCompleted)
+            {
+                await device.SendAsync(device.EncodePublish(_name, "", 1, IdOf(++count)));
+            }
+        }
+
+        await moved;
+        Assert.Equal(count, (await Streams.GetStreamAsync(_name)).Info.State.Messages);
+        Assert.DoesNotContain($"The move of stream {_name} ", servers.Regions["east", 0].Log, StringComparison.Ordinal);
+
+        static int IdOf(int number) => (number % 1000) + 1;
+    }
+
     private ValueTask<INatsJSStream> CreateAsync(string region, StreamConfig limits) =>
         Streams.CreateStreamAsync(limits with { Name = _name, Subjects = [_name], Discard = StreamConfigDiscard.New, Placement = new() { Cluster = region } });
 

@@ -91,7 +91,7 @@ public sealed class RefusalTests(SharedServer server)
         }
     }
 
-    /// <summary>Two of these messages do not fit into one batch, and a worker makes room at any moment.</summary>
+    /// <summary>These messages take several batches, and a worker makes room at any moment.</summary>
     [Fact]
     public async Task Messages_keep_their_order_in_a_full_work_queue()
     {
@@ -111,6 +111,40 @@ public sealed class RefusalTests(SharedServer server)
 
         await sending;
         Assert.Equal(Count + 1, expected);
+    }
+
+    /// <summary>Devices share a stream's batches, so one's burst is cut by another's, and its rest waits for its turn.</summary>
+    [Theory, InlineData(5, false), InlineData(500, true)]
+    public async Task Bursts_for_a_stream_with_room_are_stored_whole(int length, bool leavesAtOnce)
+    {
+        const int Devices = 8, Count = 1000;
+        await using var nats = await server.ConnectNatsAsync();
+        var stream = await CreateAsync(nats, new() { MaxMsgs = Devices * Count });
+        await Task.WhenAll(Enumerable.Range(0, Devices).Select(_ => Task.Run(PublishAsync)));
+        await Eventually.HoldsAsync(async () =>
+        {
+            await stream.RefreshAsync();
+            return stream.Info.State.Messages == Devices * Count;
+        });
+
+        async Task PublishAsync()
+        {
+            using var device = await ConnectAsync(server.Port, 4);
+            foreach (var ids in Enumerable.Range(1, Count).Chunk(length))
+            {
+                await device.SendAsync([.. ids.SelectMany(id => device.EncodePublish(_name, new string('x', 100), 1, id))]);
+                foreach (var id in leavesAtOnce ? [] : ids)
+                {
+                    await device.ExpectAckAsync(PubAck, id);
+                }
+            }
+
+            await device.SendAsync(Packet(0xE0, []));
+            while (await device.ReadAsync() is var (first, _))
+            {
+                Assert.Equal(PubAck, first);
+            }
+        }
     }
 
     [Fact]

@@ -16,6 +16,8 @@ internal sealed partial class StreamPublisher : ISubjectCapture, IStreamSuccesso
 
     public bool IsOutbox => _rules.IsOutbox;
 
+    public bool IsMoving => _held is not null;
+
     /// <summary>Called after the router has changed, so that a message which has lost this stream finds one that replaces it in the same step.</summary>
     public void OnSubscribed(InternalSubscription[] subscriptions) => _subscriptions = subscriptions;
 

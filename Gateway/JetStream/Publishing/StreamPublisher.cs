@@ -2,7 +2,6 @@ using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
-using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
@@ -93,7 +92,7 @@ internal sealed partial class StreamPublisher(
         {
             // An error would tell the client that the message is not stored, which is unknown. The publish times out instead, as with nats-server.
         }
-        else if (verdict is { NeverFits: true } && (ServerStreams.IsOfMqtt(stream.Name) || FarAcks.IsInbox(ackInbox)))
+        else if (verdict is { NeverFits: true } && (ServerStreams.IsOfMqtt(stream.Name) || PubAck.IsForFarSender(ackInbox)))
         {
             // A leaf that keeps its streams of MQTT here, or a device in another cluster, would otherwise wait for room for ever.
             publisher.Publish(ackInbox, replyTo: [], Ack.Refuse(ApiErrors.StreamMessageExceedsMaximum));
@@ -208,10 +207,11 @@ internal sealed partial class StreamPublisher(
 
     private FastBatches Fast => _fast ?? LazyInitializer.EnsureInitialized(ref _fast, () => new(this, room));
 
-    /// <summary>A message with a ticket is not held, since nobody would see whether the new home stores it. The stream refuses it, and it waits.</summary>
+    /// <summary>A message with a ticket waits at its sender instead, which has to learn whether the new home stores it.</summary>
     private void TakeOrHold(in PublishedMessage message)
     {
-        if (_held is not { } held || ConnectionOf(message)?.Refusals is { Ticket: not RefusalNotes.NoTicket } || !held.TryTake(message, this, ConnectionOf(message)))
+        if (_held is not { } held || ConnectionOf(message)?.Refusals is { Ticket: not RefusalNotes.NoTicket }
+            || !held.TryTake(message, this, ConnectionOf(message)))
         {
             Take(message);
         }
@@ -247,7 +247,7 @@ internal sealed partial class StreamPublisher(
         {
             Refuse(message, refusal);
         }
-        else if (rules.NeverFits(stored) && (ConnectionOf(message)?.Refusals is not null || FarAcks.IsInbox(message.ReplyTo)))
+        else if (rules.NeverFits(stored) && (ConnectionOf(message)?.Refusals is not null || PubAck.IsForFarSender(message.ReplyTo)))
         {
             // The leader would answer as for a full stream, and this sender would wait for room for ever.
             Refuse(message, ApiErrors.StreamMessageExceedsMaximum);
@@ -303,7 +303,7 @@ internal sealed partial class StreamPublisher(
                 _publisher.Capture = _rules.IsOutbox ? null : this;
 
                 // The streams of MQTT keep the order themselves, also for those who publish to them from afar.
-                _publisher.KeepsRunsTogether = !ServerStreams.IsOfMqtt(stream.Name);
+                _publisher.HasLimit = ServerStreams.IsOfMqtt(stream.Name) ? null : () => _rules.RefusesAtLimit;
             }
 
             return _publisher;

@@ -14,12 +14,8 @@ namespace Bayou.Gateway.JetStream.SuperClusters;
 /// <summary>The inbox of an account for the acks from other clusters, on behalf of publishers whose protocol has no inbox. Any thread.</summary>
 internal sealed class FarAcks : IInternalSubscriber
 {
-    private const string Prefix = "$PUBACK.";
-
-    private static readonly byte[] PrefixBytes = Encoding.ASCII.GetBytes(Prefix);
-
     private readonly AwaitedReplies<long, PublishVerdict?> _waiting = new();
-    private readonly string _inbox = $"{Prefix}{Chance.SecretHex(16)}.";
+    private readonly string _inbox = $"{Encoding.ASCII.GetString(PubAck.FarInboxPrefix)}{Chance.SecretHex(16)}.";
     private readonly TimeProvider _time;
     private long _count;
 
@@ -28,9 +24,6 @@ internal sealed class FarAcks : IInternalSubscriber
         _time = time;
         router.Subscribe(Encoding.ASCII.GetBytes(_inbox + "*"), this, scope: InterestScope.Cluster);
     }
-
-    /// <summary>Whether a reply subject is of such an inbox. Its publisher waits for room, so it must be told if there can never be enough.</summary>
-    public static bool IsInbox(ReadOnlySpan<byte> replyTo) => replyTo.StartsWith(PrefixBytes);
 
     /// <summary>Sends a message before it returns. The result is null if it is stored.</summary>
     /// <param name="trySend">Sends it with this reply subject; false if it has not left.</param>

@@ -57,6 +57,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
 
     private TaskCompletionSource? _room;
     private TaskCompletionSource? _answered;
+    private TaskCompletionSource? _settled;
     private long _bytes;
     private bool _isRunning;
     private volatile bool _isStopped;
@@ -85,6 +86,15 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         lock (_gate)
         {
             return _answers.Count > 0 ? (_answered ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
+        }
+    }
+
+    /// <summary>Completes when nothing waits, or when a stream has refused a message. Messages that wait only for their turn are stored by then.</summary>
+    public Task WhenStoredOrRefusedAsync()
+    {
+        lock (_gate)
+        {
+            return _isRunning && !_hasWaited ? (_settled ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
         }
     }
 
@@ -195,6 +205,11 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         catch (Exception exception)
         {
             client.Fail(exception);
+            lock (_gate)
+            {
+                _hasWaited = true;
+                _settled?.TrySetResult();
+            }
         }
     }
 
@@ -211,6 +226,12 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                     var streams = _copies.GroupBy(static copy => copy.Refused.Channel!).Where(copies => !_resting.Contains(copies.Key));
                     burst = [.. streams.SelectMany(copies => copies.Take(length))];
                     _isRunning = _copies.Count > 0 || _isStopped;
+                    if (!_isRunning || _hasWaited)
+                    {
+                        _settled?.TrySetResult();
+                        _settled = null;
+                    }
+
                     if (!IsFull)
                     {
                         _room?.SetResult();

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using Bayou.Gateway.Channels;
 using Bayou.Gateway.Clients;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Sessions;
@@ -363,6 +364,11 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
         _request = null;
         await ContinueAsync();
         _isBusy = true;
+        if (_heldBack is { } heldBack)
+        {
+            await heldBack.WhenStoredOrRefusedAsync().WaitAsync(PublishBacklog.Timeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         var isSettled = !_isInDoubt && _heldBack is not { IsBusy: true };
         _heldBack?.Stop();
         Array.ForEach(Connection.Subscriptions.Snapshot(), Connection.End);

@@ -65,7 +65,7 @@ public sealed class HeldBackPublishesTests
     }
 
     [Fact]
-    public async Task SuccessorHasItsTimeAnew_IfTheStreamHadGotItsSubjectBack()
+    public async Task SuccessorHasItsWholeTime_IfTheStreamHadGotItsSubjectBack()
     {
         AddWithPauses(new LostStream(successor: _around) { GetsSubjectBack = true }, PublishRefusal.TooManyMessages, "waits");
         Assert.Equal(["waits"], await _around.RunAsync());
