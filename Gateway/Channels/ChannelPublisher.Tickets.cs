@@ -69,15 +69,18 @@ public sealed partial class ChannelPublisher
 
     private bool TryAddWithTicket(StreamingConnection sender, RefusalNotes notes, in NewRecord message, ReadOnlySpan<byte> publishedOn)
     {
+        // A message without an acknowledgement waits for no turn: later ones without a ticket would overtake it, and a flood would be dropped.
         var ticket = notes.Ticket;
-        var isMoving = ticket != RefusalNotes.NoTicket && Capture?.IsMoving == true;
-        if (!isMoving && !notes.IsHeldBack(this))
+        var waits = notes.IsAcknowledged ? notes.IsHeldBack(this) || Capture?.IsMoving == true
+            : HasLimit is null ? notes.IsHeldBack(this)
+            : notes.IsBehindRefused(this);
+        if (!waits)
         {
             var length = sizeof(int) + publishedOn.Length;
             var inbox = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
             MemoryMarshal.Write(inbox, ticket);
             publishedOn.CopyTo(inbox[sizeof(int)..]);
-            if (ticket == RefusalNotes.NoTicket || !KeepsRunsTogether)
+            if (!notes.IsAcknowledged || !KeepsRunsTogether)
             {
                 return TryAddToBatch(sender, message, inbox);
             }
@@ -88,8 +91,7 @@ public sealed partial class ChannelPublisher
             }
         }
 
-        var verdict = new PublishVerdict(Place: 0, isMoving ? PublishRefusal.LeadershipLost : PublishRefusal.None);
-        notes.AddUnsent(new(ticket, verdict, this, message.Hold()) { PublishedOn = publishedOn.ToArray() });
+        notes.AddUnsent(new(ticket, new PublishVerdict(Place: 0, PublishRefusal.None), this, message.Hold()) { PublishedOn = publishedOn.ToArray() });
         sender.OnPublishNotSent(message.Cost);
         return true;
     }

@@ -59,6 +59,9 @@ public sealed class RefusalNotes
     /// <summary>The number by which the sender knows the message that it is publishing. On the sender's read loop only.</summary>
     public int Ticket { get; set; } = NoTicket;
 
+    /// <summary>Whether the sender acknowledges that message. One that may wait without an acknowledgement has a negative ticket.</summary>
+    public bool IsAcknowledged => Ticket >= 0;
+
     /// <summary>Names the messages that the sender publishes before it next waits for their answers.</summary>
     public long Run { get; private set; } = Chance.Random.NextInt64();
 
@@ -68,8 +71,10 @@ public sealed class RefusalNotes
     public bool HasAny => Volatile.Read(ref _refused) is not null || Volatile.Read(ref _unsent) is not null;
 
     /// <summary>Names the messages that the sender holds back. Later runs for their channels are noted as refused, and not sent. Any thread.</summary>
-    public void HoldBack(RefusedPublish[] waiting) =>
-        _held = waiting is [] ? null : new Held(waiting, [.. waiting.Select(static one => one.Channel!).Distinct()]);
+    /// <param name="waiting">The messages.</param>
+    /// <param name="refusing">The channels that have refused one. Messages for the others only wait for their turn.</param>
+    public void HoldBack(RefusedPublish[] waiting, IPublishTarget[] refusing) =>
+        _held = waiting is [] ? null : new Held(waiting, [.. waiting.Select(static one => one.Channel!).Distinct()], refusing);
 
     /// <summary>The held channels stay the same for a whole run, or its last messages would overtake its first. On the sender's read loop only.</summary>
     public void BeginRun()
@@ -153,7 +158,11 @@ public sealed class RefusalNotes
     /// </summary>
     public bool IsHeldBack(IPublishTarget channel) => Ticket != NoTicket && (_stopped.Contains(channel) || _heldInRun?.Blocks(channel) == true);
 
-    private sealed record Held(RefusedPublish[] Messages, IPublishTarget[] Channels)
+    /// <summary>As <see cref="IsHeldBack"/>, for a message that does not wait behind those which only wait for their turn.</summary>
+    public bool IsBehindRefused(IPublishTarget channel) =>
+        Ticket != NoTicket && _heldInRun is { } held && held.Refusing.Contains(channel) && held.Blocks(channel);
+
+    private sealed record Held(RefusedPublish[] Messages, IPublishTarget[] Channels, IPublishTarget[] Refusing)
     {
         public bool Blocks(IPublishTarget channel) =>
             Channels.Contains(channel) || (channel.Capture is not null && Array.Exists(Messages, static one => one.HasLostItsStream));

@@ -147,6 +147,38 @@ public sealed class RefusalTests(SharedServer server)
         }
     }
 
+    /// <summary>A retained message and all behind it are published later than the first, and so miss its batch.</summary>
+    [Fact]
+    public async Task Messages_that_wait_for_their_turn_are_stored_after_a_disconnect_although_another_stream_is_full()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        var stream = await CreateAsync(nats, new() { MaxMsgs = 9 });
+        await nats.CreateJetStreamContext().CreateStreamAsync(stream.Info.Config with { Name = $"{_name}-full", Subjects = [$"{_name}.full"], MaxMsgs = 1 });
+        using var device = await ConnectAsync(server.Port, 4);
+        await device.PublishAsync($"{_name}/full", "fills it");
+        await device.SendAsync(
+        [
+            .. device.EncodePublish($"{_name}/full", "waits", 1, id: 1), .. device.EncodePublish(_name, "1", 1, id: 2),
+            .. device.EncodePublish(_name, "2", 1, id: 3, flags: 1), .. device.EncodePublish(_name, "3", 1, id: 4), .. Packet(0xE0, []),
+        ]);
+        Assert.Equal(["1", "2", "3"], await ReadAsync(stream, 3));
+    }
+
+    [Fact]
+    public async Task A_message_on_the_topic_of_the_will_keeps_its_place_in_a_stream_with_a_limit()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(
+            new StreamConfig(_name, [$"{_name}.*"]) { MaxMsgs = 9, Discard = StreamConfigDiscard.New });
+        using var device = await ConnectAsync(server.Port, new Hello { WillTopic = $"{_name}/state", WillQos = 1 });
+        await device.SendAsync(
+        [
+            .. device.EncodePublish($"{_name}/data", "1", 1, id: 1), .. device.EncodePublish($"{_name}/state", "2"),
+            .. device.EncodePublish($"{_name}/data", "3"),
+        ]);
+        Assert.Equal(["1", "2", "3"], await ReadAsync(stream, 3));
+    }
+
     [Fact]
     public async Task A_stream_that_has_room_again_catches_up_while_another_stays_full()
     {
@@ -309,6 +341,13 @@ public sealed class RefusalTests(SharedServer server)
 
         await plug.SubscribeAsync($"{_name}/state");
         Assert.Equal("10", await plug.TakeAsync());
+    }
+
+    private static async Task<List<string?>> ReadAsync(INatsJSStream stream, int count)
+    {
+        using var patience = new CancellationTokenSource(Timeouts.Long);
+        var reader = await stream.CreateOrderedConsumerAsync();
+        return await reader.ConsumeAsync<string>(cancellationToken: patience.Token).Take(count).Select(static message => message.Data).ToListAsync();
     }
 
     private ValueTask<INatsJSStream> CreateAsync(NatsClient nats, StreamConfig limits) =>

@@ -207,11 +207,10 @@ internal sealed partial class StreamPublisher(
 
     private FastBatches Fast => _fast ?? LazyInitializer.EnsureInitialized(ref _fast, () => new(this, room));
 
-    /// <summary>A message with a ticket waits at its sender instead, which has to learn whether the new home stores it.</summary>
+    /// <summary>A sender that acknowledges a message by itself keeps it too, since it has to learn whether the new home stores it.</summary>
     private void TakeOrHold(in PublishedMessage message)
     {
-        if (_held is not { } held || ConnectionOf(message)?.Refusals is { Ticket: not RefusalNotes.NoTicket }
-            || !held.TryTake(message, this, ConnectionOf(message)))
+        if (_held is not { } held || ConnectionOf(message)?.Refusals is { IsAcknowledged: true } || !held.TryTake(message, this, ConnectionOf(message)))
         {
             Take(message);
         }

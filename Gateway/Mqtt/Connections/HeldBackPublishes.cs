@@ -55,6 +55,9 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     /// <summary>The streams that have refused a try or are lost, and get no try before the pause is over. Used by the loop alone.</summary>
     private readonly HashSet<IPublishTarget> _resting = [];
 
+    /// <summary>The streams that have refused a message while they were still there, since the last time that none waited. Under the lock.</summary>
+    private readonly HashSet<IPublishTarget> _refusing = [];
+
     private TaskCompletionSource? _room;
     private TaskCompletionSource? _answered;
     private TaskCompletionSource? _settled;
@@ -62,14 +65,14 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     private bool _isRunning;
     private volatile bool _isStopped;
 
-    /// <summary>Whether a stream that was still there has refused one of the messages, since the last time that none waited.</summary>
-    private volatile bool _hasWaited;
-
     /// <summary>Whether an acknowledgement that is sent now would overtake one that waits.</summary>
     public bool IsBusy => Volatile.Read(ref _isRunning);
 
     /// <summary>Under the lock.</summary>
     private bool IsFull => Math.Max(_answers.Count, _copies.Count) >= MaxCount || _bytes >= MaxBytes;
+
+    /// <summary>Whether no message waits merely for its turn. Under the lock.</summary>
+    private bool IsSettled => _isStopped || _copies.TrueForAll(copy => _refusing.Contains(copy.Refused.Channel!));
 
     /// <summary>Completes when less waits than the limits allow.</summary>
     public Task WhenRoomAsync()
@@ -89,12 +92,12 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         }
     }
 
-    /// <summary>Completes when nothing waits, or when a stream has refused a message. Messages that wait only for their turn are stored by then.</summary>
+    /// <summary>Completes when all messages are stored, but for those of streams that have refused one.</summary>
     public Task WhenStoredOrRefusedAsync()
     {
         lock (_gate)
         {
-            return _isRunning && !_hasWaited ? (_settled ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task : Task.CompletedTask;
+            return IsSettled ? Task.CompletedTask : (_settled ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
     }
 
@@ -132,12 +135,13 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                 _bytes += copy.Cost;
             }
 
-            NameWaiting();
-            if (!_isRunning || waiting.Exists(HasToWait))
+            if (!_isRunning)
             {
-                _hasWaited = waiting.Exists(HasToWait);
+                _refusing.Clear();
             }
 
+            waiting.ForEach(NoteRefusal);
+            NameWaiting();
             if (!_isRunning)
             {
                 _isRunning = true;
@@ -151,7 +155,26 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     /// <summary>Gives up what waits. It has no acknowledgement, so the client sends it again on its next connection.</summary>
     public void Stop() => _isStopped = true;
 
-    private static bool HasToWait(RefusedPublish refused) => refused.Verdict.Reason is not (PublishRefusal.None or PublishRefusal.ChannelEnded);
+    private void NoteRefusal(RefusedPublish refused)
+    {
+        if (refused.Verdict.Reason is not (PublishRefusal.None or PublishRefusal.ChannelEnded))
+        {
+            lock (_gate)
+            {
+                _refusing.Add(refused.Channel!);
+            }
+        }
+    }
+
+    /// <summary>Whether a message without a stream goes on waiting. One that has merely met the deletion is like one that comes a moment later.</summary>
+    private bool AwaitsSuccessor(Copy copy)
+    {
+        lock (_gate)
+        {
+            return (_refusing.Contains(copy.Refused.Channel!) || copy.Refused.Channel!.Capture!.IsMoving)
+                && time.GetElapsedTime(copy.LostAt!.Value) < CallTimes.Of(time).Timeout;
+        }
+    }
 
     /// <summary>Leaves out the messages for streams that have lost their leader and have none yet. A try that is left in doubt ends the connection.</summary>
     private async Task<List<Copy>> KeepLedAsync(List<Copy> burst)
@@ -207,8 +230,9 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             client.Fail(exception);
             lock (_gate)
             {
-                _hasWaited = true;
-                _settled?.TrySetResult();
+                _isStopped = true;
+                _settled?.SetResult();
+                _settled = null;
             }
         }
     }
@@ -226,9 +250,9 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                     var streams = _copies.GroupBy(static copy => copy.Refused.Channel!).Where(copies => !_resting.Contains(copies.Key));
                     burst = [.. streams.SelectMany(copies => copies.Take(length))];
                     _isRunning = _copies.Count > 0 || _isStopped;
-                    if (!_isRunning || _hasWaited)
+                    if (_settled is not null && IsSettled)
                     {
-                        _settled?.TrySetResult();
+                        _settled.SetResult();
                         _settled = null;
                     }
 
@@ -258,7 +282,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
 
     /// <summary>
     /// Lets the messages that have lost their stream wait for its successor, in their places; false if there are none. An operator who replaces a stream
-    /// needs two requests, so a successor has the time of one call to appear. A message that has merely met the deletion is like one that comes a moment later.
+    /// needs two requests, so a successor has the time of one call to appear.
     /// </summary>
     private bool RedirectLost()
     {
@@ -286,7 +310,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             var next = isBehindOther ? copy.Refused : client.Redirect(copy.Refused);
             if (ReferenceEquals(next, copy.Refused))
             {
-                if (isBehindOther || (_hasWaited && time.GetElapsedTime(copy.LostAt!.Value) < CallTimes.Of(time).Timeout))
+                if (isBehindOther || AwaitsSuccessor(copy))
                 {
                     isBehindOther = true;
                     _resting.Add(copy.Refused.Channel!);
@@ -370,12 +394,8 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             {
                 done.Remove(copy);
                 copy.LacksLeader = refused.Verdict.Reason == PublishRefusal.LeadershipLost;
-                if (HasToWait(refused))
-                {
-                    _hasWaited = true;
-                }
-
-                if (refused.Verdict.Reason != PublishRefusal.None)
+                NoteRefusal(refused);
+                if (refused.Verdict.Reason != PublishRefusal.None || refused.Channel!.Capture?.IsMoving == true)
                 {
                     _resting.Add(refused.Channel!);
                 }
@@ -422,7 +442,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     }
 
     /// <summary>Under the lock.</summary>
-    private void NameWaiting() => clientNotes.HoldBack([.. _copies.Select(static copy => copy.Refused)]);
+    private void NameWaiting() => clientNotes.HoldBack([.. _copies.Select(static copy => copy.Refused)], [.. _refusing]);
 
     /// <summary>A message as one stream is to store it.</summary>
     private sealed class Copy(RefusedPublish refused, Answer? answer, HeldSince? since)

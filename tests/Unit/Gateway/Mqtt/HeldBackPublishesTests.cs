@@ -47,9 +47,9 @@ public sealed class HeldBackPublishesTests
     public void MessagesOfOneRound_AllWait_IfTheEarlierOnesAreStoredMeanwhile()
     {
         var notes = new RefusalNotes { Ticket = 0 };
-        notes.HoldBack([new RefusedPublish(Ticket: 0, default, _around, Hold("waits"))]);
+        notes.HoldBack([new RefusedPublish(Ticket: 0, default, _around, Hold("waits"))], refusing: [_around]);
         notes.BeginRun();
-        notes.HoldBack([]);
+        notes.HoldBack([], refusing: []);
         Assert.True(notes.IsHeldBack(_around));
         notes.BeginRun();
         Assert.False(notes.IsHeldBack(_around));
