@@ -15,24 +15,11 @@ public sealed partial class ChannelPublisher
 {
     private const int MaxStackBytes = 256;
 
-    /// <summary>A batch may grow to this size to keep a run together.</summary>
-    private const int MaxRunBytes = 1 << 20;
-
-    private volatile bool _hasLackedRoom;
-
     /// <inheritdoc/>
     public ISubjectCapture? Capture { get; set; }
 
-    /// <summary>Whether the stream refuses new messages at a limit of its own. Null if the channel keeps the order of a run itself, or has no runs.</summary>
-    public Func<bool>? HasLimit { get; set; }
-
-    /// <summary>
-    /// Whether the messages of a run that do not get into the batch of its first one are held back. Otherwise room that appears between two batches lets them
-    /// overtake the earlier ones. It costs speed, so a stream that is never full does without.
-    /// </summary>
-    private bool KeepsRunsTogether => HasLimit is { } hasLimit && (_hasLackedRoom || hasLimit());
-
-    private ulong OpenNumber => _nextNumber + (ulong)_closed.Count;
+    /// <summary>Whether messages with a ticket get a <see cref="RunMark"/>. The streams of MQTT have their own ways to keep the order.</summary>
+    public bool MarksRuns { get; set; }
 
     /// <summary>As <see cref="TryAdd"/>, for a message that a stream has captured by the subject <paramref name="publishedOn"/>.</summary>
     public bool TryAddCaptured(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> publishedOn) =>
@@ -69,47 +56,21 @@ public sealed partial class ChannelPublisher
 
     private bool TryAddWithTicket(StreamingConnection sender, RefusalNotes notes, in NewRecord message, ReadOnlySpan<byte> publishedOn)
     {
-        // A message without an acknowledgement waits for no turn: later ones without a ticket would overtake it, and a flood would be dropped.
-        var ticket = notes.Ticket;
-        var waits = notes.IsAcknowledged ? notes.IsHeldBack(this) || Capture?.IsMoving == true
-            : HasLimit is null ? notes.IsHeldBack(this)
-            : notes.IsBehindRefused(this);
-        if (!waits)
+        // A stream that moves has to come to rest. Messages without an acknowledgement wait for that with those of NATS clients.
+        if (notes.IsHeldBack(this) || (notes.IsAcknowledged && Capture?.IsMoving == true))
         {
-            var length = sizeof(int) + publishedOn.Length;
-            var inbox = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
-            MemoryMarshal.Write(inbox, ticket);
-            publishedOn.CopyTo(inbox[sizeof(int)..]);
-            if (!notes.IsAcknowledged || !KeepsRunsTogether)
-            {
-                return TryAddToBatch(sender, message, inbox);
-            }
-
-            if (TryAddToRun(sender, notes, message, inbox) is { } isTaken)
-            {
-                return isTaken;
-            }
+            notes.AddUnsent(this, message.Hold(), publishedOn);
+            sender.OnPublishNotSent(message.Cost);
+            return true;
         }
 
-        notes.AddUnsent(new(ticket, new PublishVerdict(Place: 0, PublishRefusal.None), this, message.Hold()) { PublishedOn = publishedOn.ToArray() });
-        sender.OnPublishNotSent(message.Cost);
-        return true;
-    }
-
-    /// <summary>As <see cref="TryAddToBatch"/>; null if the batch with the earlier messages of the run has left, or is too large.</summary>
-    private bool? TryAddToRun(StreamingConnection sender, RefusalNotes notes, in NewRecord message, ReadOnlySpan<byte> inbox)
-    {
-        lock (_gate)
-        {
-            if (notes.FindBatch(this) is { } number)
-            {
-                return number == OpenNumber && Fits(message, MaxRunBytes) ? TryAddToBatch(sender, message, inbox, MaxRunBytes) : null;
-            }
-
-            var isTaken = TryAddToBatch(sender, message, inbox);
-            notes.NoteBatch(this, OpenNumber);
-            return isTaken;
-        }
+        var length = sizeof(int) + publishedOn.Length;
+        var inbox = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
+        MemoryMarshal.Write(inbox, notes.Ticket);
+        publishedOn.CopyTo(inbox[sizeof(int)..]);
+        return MarksRuns && notes.Ticket != RefusalNotes.NoTicket
+            ? TryAddToBatch(sender, message.InRun(notes.Run, stackalloc byte[RunMark.Bytes]), inbox)
+            : TryAddToBatch(sender, message, inbox);
     }
 
     private void NoteRefusals(
@@ -133,11 +94,6 @@ public sealed partial class ChannelPublisher
             }
 
             first = count++ == 0 ? verdict : first;
-            if (RefusedPublish.LacksRoom(verdict))
-            {
-                _hasLackedRoom = true;
-            }
-
             if (error is null && (!notes.IsRepeating || verdict.NeverFits))
             {
                 Count(verdict.Reason, isTold: false);

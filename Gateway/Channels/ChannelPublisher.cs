@@ -121,7 +121,7 @@ public sealed partial class ChannelPublisher(
     public bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox) =>
         sender.Refusals is { } notes ? TryAddWithTicket(sender, notes, message, publishedOn: []) : TryAddToBatch(sender, message, ackInbox);
 
-    private bool TryAddToBatch(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox, int batchBytes = TargetBatchBytes)
+    private bool TryAddToBatch(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
         lock (_gate)
         {
@@ -130,7 +130,7 @@ public sealed partial class ChannelPublisher(
                 return false;
             }
 
-            if (!Fits(message, batchBytes))
+            if (!Fits(message))
             {
                 Close();
             }
@@ -231,7 +231,7 @@ public sealed partial class ChannelPublisher(
     }
 
     /// <summary>Under the gate.</summary>
-    private bool Fits(in NewRecord next, int batchBytes) => _open.Length + next.Headers.Length + next.Payload.Length <= batchBytes;
+    private bool Fits(in NewRecord next) => _open.Length + next.Headers.Length + next.Payload.Length <= TargetBatchBytes;
 
     /// <summary>Under the gate: closes the open batch, unless it is empty.</summary>
     private void Close()

@@ -45,9 +45,6 @@ public sealed class RefusalNotes
 
     private readonly Lock _gate = new();
 
-    /// <summary>The batch in which each channel has got the messages of this run.</summary>
-    private readonly List<(IPublishTarget Channel, ulong Number)> _batches = [];
-
     /// <summary>The channels for which a message of this run was not sent, so that no later one may be.</summary>
     private readonly List<IPublishTarget> _stopped = [];
 
@@ -62,7 +59,7 @@ public sealed class RefusalNotes
     /// <summary>Whether the sender acknowledges that message. One that may wait without an acknowledgement has a negative ticket.</summary>
     public bool IsAcknowledged => Ticket >= 0;
 
-    /// <summary>Names the messages that the sender publishes before it next waits for their answers.</summary>
+    /// <summary>Names the messages that the sender publishes before it next waits for their answers. Each further try is a new run.</summary>
     public long Run { get; private set; } = Chance.Random.NextInt64();
 
     /// <summary>Whether the sender only repeats messages whose refusal has been announced.</summary>
@@ -71,46 +68,34 @@ public sealed class RefusalNotes
     public bool HasAny => Volatile.Read(ref _refused) is not null || Volatile.Read(ref _unsent) is not null;
 
     /// <summary>Names the messages that the sender holds back. Later runs for their channels are noted as refused, and not sent. Any thread.</summary>
-    /// <param name="waiting">The messages.</param>
-    /// <param name="refusing">The channels that have refused one. Messages for the others only wait for their turn.</param>
-    public void HoldBack(RefusedPublish[] waiting, IPublishTarget[] refusing) =>
-        _held = waiting is [] ? null : new Held(waiting, [.. waiting.Select(static one => one.Channel!).Distinct()], refusing);
+    public void HoldBack(RefusedPublish[] waiting) =>
+        _held = waiting is [] ? null : new Held(waiting, [.. waiting.Select(static one => one.Channel!).Distinct()]);
 
     /// <summary>The held channels stay the same for a whole run, or its last messages would overtake its first. On the sender's read loop only.</summary>
     public void BeginRun()
     {
         (Run, _heldInRun) = (Run + 1, _held);
-        _batches.Clear();
         _stopped.Clear();
     }
 
-    /// <summary>The number of the batch that has the first message of this run for a channel; null if there is none. On the sender's read loop only.</summary>
-    public ulong? FindBatch(IPublishTarget channel)
+    /// <summary>Lets no further message of this run go to a channel. On the sender's read loop only.</summary>
+    public void Stop(IPublishTarget channel)
     {
-        foreach (var batch in _batches)
+        if (!_stopped.Contains(channel))
         {
-            if (batch.Channel == channel)
-            {
-                return batch.Number;
-            }
+            _stopped.Add(channel);
         }
-
-        return null;
     }
 
-    public void NoteBatch(IPublishTarget channel, ulong number) => _batches.Add((channel, number));
-
-    /// <summary>Notes a message that waits behind those that were sent, whose refusals may be yet to come. On the sender's read loop only.</summary>
-    public void AddUnsent(RefusedPublish waiting)
+    /// <summary>
+    /// Notes that the message which is being published waits behind those that were sent, whose refusals may be yet to come. On the sender's read loop only.
+    /// </summary>
+    public void AddUnsent(IPublishTarget channel, HeldRecord message, ReadOnlySpan<byte> publishedOn)
     {
-        if (!_stopped.Contains(waiting.Channel!))
-        {
-            _stopped.Add(waiting.Channel!);
-        }
-
+        Stop(channel);
         lock (_gate)
         {
-            (_unsent ??= []).Add(waiting);
+            (_unsent ??= []).Add(new(Ticket, new PublishVerdict(Place: 0, PublishRefusal.None), channel, message) { PublishedOn = publishedOn.ToArray() });
         }
     }
 
@@ -158,11 +143,7 @@ public sealed class RefusalNotes
     /// </summary>
     public bool IsHeldBack(IPublishTarget channel) => Ticket != NoTicket && (_stopped.Contains(channel) || _heldInRun?.Blocks(channel) == true);
 
-    /// <summary>As <see cref="IsHeldBack"/>, for a message that does not wait behind those which only wait for their turn.</summary>
-    public bool IsBehindRefused(IPublishTarget channel) =>
-        Ticket != NoTicket && _heldInRun is { } held && held.Refusing.Contains(channel) && held.Blocks(channel);
-
-    private sealed record Held(RefusedPublish[] Messages, IPublishTarget[] Channels, IPublishTarget[] Refusing)
+    private sealed record Held(RefusedPublish[] Messages, IPublishTarget[] Channels)
     {
         public bool Blocks(IPublishTarget channel) =>
             Channels.Contains(channel) || (channel.Capture is not null && Array.Exists(Messages, static one => one.HasLostItsStream));

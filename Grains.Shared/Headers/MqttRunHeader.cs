@@ -4,8 +4,7 @@ using System.Text.Unicode;
 namespace Bayou.Grains.Shared.Headers;
 
 /// <summary>
-/// Names the messages that one device sends to the log of MQTT without waiting for an answer in between. Once one of such a run finds no room, the log refuses
-/// the rest too, so that none overtakes it. Each further try is a new run.
+/// The <see cref="Records.RunMark"/> in the log of MQTT. It is a header there, since a leaf publishes to the log at its hub as any client does.
 /// </summary>
 public static class MqttRunHeader
 {

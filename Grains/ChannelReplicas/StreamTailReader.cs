@@ -51,7 +51,7 @@ internal sealed class StreamTailReader(ChannelReplica channel, IChannelLog log, 
 
     public void Begin(StreamSettings stream, LeaderTail tail)
     {
-        tail.RefusedRuns = ServerStreams.IsMqttLog(stream.Name) ? new RefusedRuns(tail.Encryption) : null;
+        tail.RefusedRuns = new RefusedRuns(tail.Encryption, ServerStreams.IsMqttLog(stream.Name));
         if (_known is { } known)
         {
             channel.Replica.Post(new WorkerAction(worker => OnStreamRead(worker, tail, known)));

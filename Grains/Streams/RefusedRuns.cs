@@ -4,8 +4,10 @@ using Bayou.Records;
 
 namespace Bayou.Grains.Streams;
 
-/// <summary>As the leader of a log of MQTT: the <see cref="MqttRunHeader">runs</see> of which a message has found no room. On the channel's worker.</summary>
-internal sealed class RefusedRuns(RecordEncryption encryption)
+/// <summary>As the leader of a stream: the <see cref="RunMark">runs</see> of which a message has found no room. On the channel's worker.</summary>
+/// <param name="encryption">Opens the headers.</param>
+/// <param name="isMqttLog">Whether runs are named by the <see cref="MqttRunHeader"/>. Any other stream may have that header from its users.</param>
+internal sealed class RefusedRuns(RecordEncryption encryption, bool isMqttLog)
 {
     private const int MaxCount = 16_384;
 
@@ -53,5 +55,6 @@ internal sealed class RefusedRuns(RecordEncryption encryption)
         }
     }
 
-    private long? RunOf(in Record record) => MqttRunHeader.Read(record.IsEncrypted ? encryption.OpenHeaders(record.Headers) : record.Headers);
+    private long? RunOf(in Record record) =>
+        isMqttLog ? MqttRunHeader.Read(record.IsEncrypted ? encryption.OpenHeaders(record.Headers) : record.Headers) : record.Run;
 }

@@ -102,7 +102,7 @@ internal sealed partial class StreamTail
     /// <summary>
     /// Returns the batch without the messages that the stream refuses; the same bytes if it accepts all. The first message gets <paramref name="next"/>;
     /// <c>count</c> and <c>size</c> are the stream's totals before it. Copied messages were judged elsewhere, and are accepted unchecked, as are the leader's.
-    /// <paramref name="repeated"/> has the ids that the policy of a channel of NATS Streaming remembers. Only a log of MQTT has <paramref name="runs"/>.
+    /// <paramref name="repeated"/> has the ids that the policy of a channel of NATS Streaming remembers.
     /// </summary>
     public Memory<byte> Admit(
         Memory<byte> bytes, ulong next, long now, ulong count, ulong size, bool isCopy = false, RepeatedMessages? repeated = null, RefusedRuns? runs = null)

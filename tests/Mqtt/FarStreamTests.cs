@@ -29,6 +29,19 @@ public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixtu
         Assert.Equal(["fills it", "waits"], await ReadAsync());
     }
 
+    [Theory, InlineData("east"), InlineData("west")]
+    public async Task A_message_that_fits_does_not_overtake_one_that_waits(string region)
+    {
+        var stream = await CreateAsync(region, new() { MaxBytes = 1000 });
+        using var device = await ConnectAsync(servers.Port, 5);
+        await device.PublishAsync(_name, "0".PadRight(500));
+        await UntilRefusedAsync(
+            region, () => device.SendAsync([.. device.EncodePublish(_name, "1".PadRight(500), 1, id: 1), .. device.EncodePublish(_name, "2", 1, id: 2)]));
+        await stream.UpdateAsync(stream.Info.Config with { MaxBytes = -1 });
+        Assert.Equal((0, 0), (await device.ExpectAckAsync(PubAck, 1), await device.ExpectAckAsync(PubAck, 2)));
+        Assert.Equal(["0", "1", "2"], (await ReadAsync()).Select(static payload => payload.TrimEnd()));
+    }
+
     [Theory, InlineData(1000, -1), InlineData(-1, 1000)]
     public async Task One_that_can_never_pass_gets_its_reason(int maxMessageBytes, int maxBytes)
     {

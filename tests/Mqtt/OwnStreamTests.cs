@@ -192,6 +192,23 @@ public sealed class OwnStreamTests(SharedServer server)
         Assert.Equal("012", $"{(await second.TakeAsync())[0]}{(await second.TakeAsync())[0]}{(await second.TakeAsync())[0]}");
     }
 
+    /// <summary>As before, the second message comes in a later batch. The stream has no limit of its own.</summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_message_that_fits_does_not_overtake_the_first_one_that_a_full_server_refuses_for_a_stream()
+    {
+        await using var small = new MqttServer { More = "jetstream { max_file_store: 20000 }" };
+        await using var nats = await small.ConnectNatsAsync();
+        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig("T", ["t"]));
+        using var device = await ConnectAsync(small.Port);
+        await device.PublishAsync("t", "0".PadRight(17_000));
+        await device.SendAsync([.. device.EncodePublish("t", "1".PadRight(3000), qos: 1, id: 1), .. device.EncodePublish("t", "2", qos: 1, id: 2, flags: 1)]);
+        await device.PingAsync();
+        await device.PingAsync();
+        await stream.DeleteMessageAsync(new() { Seq = 1, NoErase = true });
+        Assert.Equal((0, 0), (await device.ExpectAckAsync(PubAck, 1), await device.ExpectAckAsync(PubAck, 2)));
+        Assert.Equal("2"u8.ToArray(), (await stream.GetAsync(new() { Seq = 3 })).Message.Data.ToArray());
+    }
+
     [Fact]
     public async Task A_will_that_finds_no_room_is_stored_later_unless_its_topic_has_a_newer_value()
     {

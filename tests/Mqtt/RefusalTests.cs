@@ -113,7 +113,7 @@ public sealed class RefusalTests(SharedServer server)
         Assert.Equal(Count + 1, expected);
     }
 
-    /// <summary>Devices share a stream's batches, so one's burst is cut by another's, and its rest waits for its turn.</summary>
+    /// <summary>Devices share a stream's batches, so one's burst is cut by another's.</summary>
     [Theory, InlineData(5, false), InlineData(500, true)]
     public async Task Bursts_for_a_stream_with_room_are_stored_whole(int length, bool leavesAtOnce)
     {
@@ -147,9 +147,9 @@ public sealed class RefusalTests(SharedServer server)
         }
     }
 
-    /// <summary>A retained message and all behind it are published later than the first, and so miss its batch.</summary>
+    /// <summary>A retained message and all behind it are published later than the first, and so come in another batch.</summary>
     [Fact]
-    public async Task Messages_that_wait_for_their_turn_are_stored_after_a_disconnect_although_another_stream_is_full()
+    public async Task Messages_are_stored_after_a_disconnect_although_another_stream_is_full()
     {
         await using var nats = await server.ConnectNatsAsync();
         var stream = await CreateAsync(nats, new() { MaxMsgs = 9 });

@@ -61,12 +61,6 @@ internal sealed class PubAck(string stream, string? domain)
         _ => ApiErrors.StreamStoreFailed(verdict.Detail),
     };
 
-    /// <summary>The beginning of the inboxes at which a server of another cluster takes acks for senders that have no inbox.</summary>
-    public static ReadOnlySpan<byte> FarInboxPrefix => "$PUBACK."u8;
-
-    /// <summary>Whether a reply subject is of such an inbox. Its sender waits for room, so it must be told if there can never be enough.</summary>
-    public static bool IsForFarSender(ReadOnlySpan<byte> replyTo) => replyTo.StartsWith(FarInboxPrefix);
-
     /// <summary>Reads the ack of another Bayou server; null if the message is stored. One in doubt gets no ack.</summary>
     public static PublishVerdict? VerdictOf(ReadOnlySpan<byte> ack)
     {

@@ -72,9 +72,6 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         };
     }
 
-    /// <summary>Whether the stream can be full.</summary>
-    public bool RefusesAtLimit => config is { Discard: DiscardPolicy.New } and ({ MaxMessages: > 0 } or { MaxBytes: > 0 } or { DiscardNewPerSubject: true });
-
     /// <summary>Whether a message is too large even for the empty stream.</summary>
     public bool NeverFits(in NewRecord message) => config is { MaxBytes: > 0, Discard: DiscardPolicy.New }
         && Accounting.SizeInStream(message.Subject, message.Headers, message.Payload) > config.MaxBytes;

@@ -5,7 +5,6 @@ using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Shared.Headers;
-using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.Publishing;
 
@@ -28,18 +27,7 @@ internal sealed partial class StreamPublisher : ISubjectCapture, IStreamSuccesso
         Volatile.Read(ref _publisher)?.End();
     }
 
-    public bool Captures(ReadOnlySpan<byte> subject)
-    {
-        foreach (var subscription in _subscriptions)
-        {
-            if (Wildcards.Matches(subscription.Subject, subject))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
+    public bool Captures(ReadOnlySpan<byte> subject) => InternalSubscription.FindMatch(_subscriptions, subject) is not null;
 
     RefusedPublish? ISubjectCapture.Redirect(RefusedPublish waiting, IPublisher publisher) =>
         StreamSuccessors.Find(replies, waiting.Subject) is { Length: > 0 } successors

@@ -92,7 +92,7 @@ internal sealed partial class StreamPublisher(
         {
             // An error would tell the client that the message is not stored, which is unknown. The publish times out instead, as with nats-server.
         }
-        else if (verdict is { NeverFits: true } && (ServerStreams.IsOfMqtt(stream.Name) || PubAck.IsForFarSender(ackInbox)))
+        else if (verdict is { NeverFits: true } && (ServerStreams.IsOfMqtt(stream.Name) || FarInbox.IsOne(ackInbox)))
         {
             // A leaf that keeps its streams of MQTT here, or a device in another cluster, would otherwise wait for room for ever.
             publisher.Publish(ackInbox, replyTo: [], Ack.Refuse(ApiErrors.StreamMessageExceedsMaximum));
@@ -246,17 +246,22 @@ internal sealed partial class StreamPublisher(
         {
             Refuse(message, refusal);
         }
-        else if (rules.NeverFits(stored) && (ConnectionOf(message)?.Refusals is not null || PubAck.IsForFarSender(message.ReplyTo)))
+        else if (rules.NeverFits(stored) && (ConnectionOf(message)?.Refusals is not null || FarInbox.IsOne(message.ReplyTo)))
         {
             // The leader would answer as for a full stream, and this sender would wait for room for ever.
             Refuse(message, ApiErrors.StreamMessageExceedsMaximum);
         }
-        else if (!TryStore(ConnectionOf(message), stored, rules.Config.NoAck ? [] : message.ReplyTo, message.Subject))
+        else if (!(FarInbox.RunOf(message.ReplyTo) is { } run
+            ? TryStoreInRun(message, stored, run)
+            : TryStore(ConnectionOf(message), stored, rules.Config.NoAck ? [] : message.ReplyTo, message.Subject)))
         {
             Reply(message.ReplyTo, Ack.Refuse(ApiErrors.InsufficientResources));
             TellUnheard(message, PublishBacklog.IsFull);
         }
     }
+
+    private bool TryStoreInRun(in PublishedMessage message, in NewRecord stored, long run) =>
+        TryStore(ConnectionOf(message), stored.InRun(run, stackalloc byte[RunMark.Bytes]), message.ReplyTo, message.Subject);
 
     /// <summary>A connection counts its publishes on its read loop only, so a publish that was held is sent as the server's own.</summary>
     private StreamingConnection? OnReadLoop(StreamingConnection? sender) => _held is { IsEndingHere: true } && sender is not null ? _server : sender;
@@ -300,9 +305,7 @@ internal sealed partial class StreamPublisher(
                 // An outbox still forwards what was published for it, whatever its subjects are by then.
                 _publisher = open(this);
                 _publisher.Capture = _rules.IsOutbox ? null : this;
-
-                // The streams of MQTT keep the order themselves, also for those who publish to them from afar.
-                _publisher.HasLimit = ServerStreams.IsOfMqtt(stream.Name) ? null : () => _rules.RefusesAtLimit;
+                _publisher.MarksRuns = !ServerStreams.IsOfMqtt(stream.Name);
             }
 
             return _publisher;

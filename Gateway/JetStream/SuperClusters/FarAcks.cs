@@ -1,12 +1,9 @@
-using System.Buffers.Text;
-using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Shared.Headers;
-using Bayou.Records;
 using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.JetStream.SuperClusters;
@@ -15,23 +12,24 @@ namespace Bayou.Gateway.JetStream.SuperClusters;
 internal sealed class FarAcks : IInternalSubscriber
 {
     private readonly AwaitedReplies<long, PublishVerdict?> _waiting = new();
-    private readonly string _inbox = $"{Encoding.ASCII.GetString(PubAck.FarInboxPrefix)}{Chance.SecretHex(16)}.";
+    private readonly FarInbox _inbox = new();
     private readonly TimeProvider _time;
     private long _count;
 
     public FarAcks(SubjectRouter router, TimeProvider time)
     {
         _time = time;
-        router.Subscribe(Encoding.ASCII.GetBytes(_inbox + "*"), this, scope: InterestScope.Cluster);
+        router.Subscribe(_inbox.Pattern, this, scope: InterestScope.Cluster);
     }
 
     /// <summary>Sends a message before it returns. The result is null if it is stored.</summary>
+    /// <param name="run">The <see cref="RefusalNotes.Run"/> of its sender.</param>
     /// <param name="trySend">Sends it with this reply subject; false if it has not left.</param>
-    public async Task<PublishVerdict?> AskAsync(Func<byte[], bool> trySend)
+    public async Task<PublishVerdict?> AskAsync(long run, Func<byte[], bool> trySend)
     {
         var number = Interlocked.Increment(ref _count);
         using var awaited = _waiting.Expect(number);
-        if (!trySend(Encoding.ASCII.GetBytes(FormattableString.Invariant($"{_inbox}{number}"))))
+        if (!trySend(_inbox.SubjectOf(number, run)))
         {
             return new(Place: 0, PublishRefusal.LeadershipLost);
         }
@@ -48,7 +46,7 @@ internal sealed class FarAcks : IInternalSubscriber
 
     public void OnMessage(in PublishedMessage message)
     {
-        if (Utf8Parser.TryParse(message.Subject[_inbox.Length..], out long number, out _))
+        if (_inbox.NumberOf(message.Subject) is { } number)
         {
             // The home says "no responders" if it has lost the stream.
             _waiting.Answer(number, HeaderBlock.HasStatus(message.Headers) ? new(Place: 0, PublishRefusal.ChannelEnded) : PubAck.VerdictOf(message.Payload));

@@ -43,7 +43,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
     public bool ReachesHome(string key) => Find(key) is { } entry && calls.Reaches(entry.Home);
 
     /// <summary>Sends a message to its stream's home before it returns, and waits for the ack. The result is null if it is stored.</summary>
-    public Task<PublishVerdict?> AskHomeAsync(string key, SubjectRouter router, HeldRecord held)
+    public Task<PublishVerdict?> AskHomeAsync(string key, SubjectRouter router, HeldRecord held, long run)
     {
         if (_routes.GetValueOrDefault(key) is not { } route)
         {
@@ -58,7 +58,13 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         }
 
         var acks = _acks.GetValue(router, account => new(() => new FarAcks(account, time))).Value;
-        return acks.AskAsync(inbox => TrySend(route, FarPublisher.MessageOf(held) with { ReplyTo = inbox }, address));
+        return acks.AskAsync(run, inbox => TrySend(route, FarPublisher.MessageOf(held) with { ReplyTo = inbox }, address));
+    }
+
+    public void CountRefused(string key, string reason)
+    {
+        var stream = ChannelKey.Parse(key);
+        backlog.CountRefused(new ChannelName(ChannelKey.PrefixOf(stream.Account) + ChannelName.StreamMark + stream.Name), 1, reason);
     }
 
     /// <summary>Follows a change of the directory.</summary>
@@ -93,7 +99,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
 
         var route = entry is null ? null
             : known is not null && known.Entry.Subjects.SequenceEqual(entry.Subjects) ? known
-            : new Route(this, entry, router, known?.Far ?? new FarPublisher(this, key, router, backlog));
+            : new Route(this, entry, router, known?.Far ?? new FarPublisher(this, key, router));
         if (route is not null)
         {
             route.Entry = entry!;
@@ -129,8 +135,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
             (message.Publisher is { } sender && !message.IsCaptured ? StreamingConnection.Of(sender) : null)?.NoteRefusal();
             if (entry.NoAck || message.ReplyTo.IsEmpty)
             {
-                var channel = new ChannelName(ChannelKey.PrefixOf(entry.Account) + ChannelName.StreamMark + entry.Name);
-                backlog.CountRefused(channel, 1, $"its cluster {entry.Home} is out of reach");
+                CountRefused(entry.Key, $"its cluster {entry.Home} is out of reach");
             }
             else
             {
@@ -190,18 +195,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         /// <summary>Stays when the subjects change, since the messages that wait for it keep their order by it.</summary>
         public FarPublisher Far { get; }
 
-        public InternalSubscription? FindSubscription(ReadOnlySpan<byte> subject)
-        {
-            foreach (var subscription in Subscriptions)
-            {
-                if (Wildcards.Matches(subscription.Subject, subject))
-                {
-                    return subscription;
-                }
-            }
-
-            return null;
-        }
+        public InternalSubscription? FindSubscription(ReadOnlySpan<byte> subject) => InternalSubscription.FindMatch(Subscriptions, subject);
 
         public bool IsTakenByOtherStream(ReadOnlySpan<byte> subject)
         {

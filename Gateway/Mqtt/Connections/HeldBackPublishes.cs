@@ -71,7 +71,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     /// <summary>Under the lock.</summary>
     private bool IsFull => Math.Max(_answers.Count, _copies.Count) >= MaxCount || _bytes >= MaxBytes;
 
-    /// <summary>Whether no message waits merely for its turn. Under the lock.</summary>
+    /// <summary>Whether no message waits merely for a move or a successor. Under the lock.</summary>
     private bool IsSettled => _isStopped || _copies.TrueForAll(copy => _refusing.Contains(copy.Refused.Channel!));
 
     /// <summary>Completes when less waits than the limits allow.</summary>
@@ -442,7 +442,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     }
 
     /// <summary>Under the lock.</summary>
-    private void NameWaiting() => clientNotes.HoldBack([.. _copies.Select(static copy => copy.Refused)], [.. _refusing]);
+    private void NameWaiting() => clientNotes.HoldBack([.. _copies.Select(static copy => copy.Refused)]);
 
     /// <summary>A message as one stream is to store it.</summary>
     private sealed class Copy(RefusedPublish refused, Answer? answer, HeldSince? since)

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
@@ -24,7 +23,7 @@ namespace Bayou.Gateway.Mqtt.Stores;
 /// <param name="hub">The way to the hub.</param>
 /// <param name="maxPayloadBytes">The limit of the leaf for a message. That of the hub may be lower.</param>
 /// <param name="services">The clock, and the count of refusals.</param>
-internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayloadBytes, StreamServices services) : MqttStream(settings), IPublishTarget
+internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayloadBytes, StreamServices services) : MqttStream(settings), IRemoteStream
 {
     /// <summary>Room for the headers that a message gets on its way to the hub.</summary>
     public const int SafeguardBytes = 512;
@@ -43,9 +42,7 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
 
     private readonly string _prefix = settings.Subjects[0][..^1];
     private readonly byte[] _anySubject = Encoding.UTF8.GetBytes(settings.Subjects[0][..^1] + "any");
-
-    /// <summary>Completes when a sender has been told of its last message. Its refusals must be noted in the order of its messages.</summary>
-    private readonly ConditionalWeakTable<RefusalNotes, Task> _answered = [];
+    private readonly RemotePublishes _publishes = new();
 
     private ulong _knownEnd;
 
@@ -76,22 +73,19 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
 
     public bool TryAdd(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox)
     {
-        var notes = sender.Refusals;
-        var storing = notes?.IsHeldBack(this) == true
-            ? RefuseAsync(new(Place: 0, PublishRefusal.None))
-            : SendAsync(message.Subject, message.Headers, message.Payload, message.MessageId, sender);
-        if (notes is null)
-        {
-            _ = AnswerAsync(sender, storing, RefusalNotes.NoTicket, held: null, Task.CompletedTask);
-        }
-        else
-        {
-            var former = _answered.TryGetValue(notes, out var last) ? last : Task.CompletedTask;
-            _answered.AddOrUpdate(notes, AnswerAsync(sender, storing, notes.Ticket, message.Hold(), former));
-        }
-
+        _publishes.Add(this, sender, message.Hold());
         return true;
     }
+
+    async Task<PublishVerdict?> IRemoteStream.AskAsync(StreamingConnection sender, HeldRecord message)
+    {
+        var storing = SendAsync(message.Message.Subject, message.Message.Headers, message.Message.Payload, message.Message.MessageId, sender);
+        await ((Task)storing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return storing.Exception is { } failure ? InDoubt(failure.GetBaseException().Message) : (await storing).Verdict;
+    }
+
+    void IRemoteStream.CountRefused(PublishVerdict verdict) =>
+        services.Backlog.CountRefused(new ChannelName(Settings.Name), 1, PubAck.ErrorOf(verdict).Description);
 
     void IPublishTarget.SendSoon()
     {
@@ -193,8 +187,6 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
     protected override Task<(ulong Sequence, PublishVerdict? Verdict)> StoreAsync(byte[] subject, byte[] headers, byte[] payload, byte[]? id) =>
         SendAsync(subject, headers, payload, id, sender: null);
 
-    private static Task<(ulong Sequence, PublishVerdict? Verdict)> RefuseAsync(PublishVerdict verdict) => Task.FromResult((0UL, (PublishVerdict?)verdict));
-
     private static bool HasStatus(ReceivedMessage answer, ReadOnlySpan<byte> code) => answer.Headers.AsSpan("NATS/1.0 ".Length).StartsWith(code);
 
     private static ulong ReadNumber(ReceivedMessage answer, ReadOnlySpan<byte> header) =>
@@ -223,7 +215,7 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
         // A publisher may not know of these bytes. Its message is better stored without them than acknowledged and dropped.
         sent = sender is not null && sent.Length > roomBytes ? HeldHeader.Pack(HeaderBlock.Rewrite(sent, "", Safeguards)) : sent;
         return sent.Length > roomBytes
-            ? RefuseAsync(TooLarge)
+            ? Task.FromResult((0UL, (PublishVerdict?)TooLarge))
             : ReadAckAsync(hub.PublishAsync([.. Encoding.UTF8.GetBytes(_prefix), .. subject], sent, payload, sender));
     }
 
@@ -288,28 +280,6 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
         return HasStatus(end, "204"u8) && named.SequenceEqual(messages.Select(static message => message.Sequence).Prepend(0UL))
             ? new ScanPage(messages, ReadNumber(end, "Nats-Num-Pending"u8))
             : throw Unreadable(end);
-    }
-
-    private async Task AnswerAsync(
-        StreamingConnection sender, Task<(ulong Sequence, PublishVerdict? Verdict)> storing, int ticket, HeldRecord? held, Task former)
-    {
-        await former;
-        await ((Task)storing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if ((storing.Exception is { } failure ? InDoubt(failure.GetBaseException().Message) : (await storing).Verdict) is { } verdict)
-        {
-            if (verdict.Reason != PublishRefusal.None && (sender.Refusals is not { IsRepeating: true } || verdict == TooLarge))
-            {
-                services.Backlog.CountRefused(new ChannelName(Settings.Name), 1, PubAck.ErrorOf(verdict).Description);
-            }
-
-            sender.Refusals?.Add(new(ticket, verdict, this, held) { IsFinal = verdict.Reason == PublishRefusal.WrongLastSequence || verdict == TooLarge });
-        }
-        else
-        {
-            sender.Refusals?.NoteStored(this, held!.Message.Subject);
-        }
-
-        sender.OnPublishesCompleted(1);
     }
 
     private async Task<JsonNode> AskAsync(string verb, JsonObject request)

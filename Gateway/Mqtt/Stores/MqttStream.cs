@@ -18,7 +18,8 @@ internal sealed record StreamServices(
 internal abstract class MqttStream(StreamSettings settings)
 {
     /// <summary>The verdict on a message that can never be stored at a hub.</summary>
-    protected static readonly PublishVerdict TooLarge = new(Place: 0, PublishRefusal.Other, Detail: "the message or its headers are too large for the hub");
+    protected static readonly PublishVerdict TooLarge =
+        new(Place: 0, PublishRefusal.Other, Detail: "the message or its headers are too large for the hub") { NeverFits = true };
 
     public StreamSettings Settings => settings;
 

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Protocol;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Routing;
 
@@ -38,6 +39,20 @@ public sealed class InternalSubscription : Subscription
 
     /// <summary>The subscription's sid on the uplink, if this server is a client of another. Guarded by the lock of <see cref="Uplink"/>.</summary>
     internal int Sid { get; set; }
+
+    /// <summary>The first of some subscriptions that takes a subject; null if none does.</summary>
+    public static InternalSubscription? FindMatch(InternalSubscription[] subscriptions, ReadOnlySpan<byte> subject)
+    {
+        foreach (var subscription in subscriptions)
+        {
+            if (Wildcards.Matches(subscription.Subject, subject))
+            {
+                return subscription;
+            }
+        }
+
+        return null;
+    }
 }
 
 /// <summary>Forwards messages to another subject, or to another account, on behalf of their publisher.</summary>

@@ -56,6 +56,8 @@ public sealed class Fleet
     /// <summary>Whether a site was without faults and their consequences for a time.</summary>
     public bool WasSteady(Site site, TimeSpan from, TimeSpan to) => to >= ReadyAt && !site.Troubles.AreBetween(from - Recovery, to);
 
+    public static bool WereLinesSteady(TimeSpan at, params Site[] sites) => !Array.Exists(sites, site => site.LineTroubles.AreBetween(at - Recovery, at));
+
     /// <summary>Whether a server belongs to a cluster of three or more, in which one other server is held, and nothing else has failed of late.</summary>
     public bool IsSpared(Server server) => server.Site.Servers is { Count: >= 3 } servers && !server.IsHeld && servers.Exists(static other => other.IsHeld)
         && World.Now >= ReadyAt && server.Site.Troubles.CountBetween(World.Now - Recovery, World.Now) == 1;

@@ -2,12 +2,13 @@ using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Clients.Mqtt;
 using Bayou.Workloads.Ledgers;
+using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Mqtt;
 
 /// <summary>
-/// Meters whose readings a stream captures, and whose states it does not. The stream may be full until it gets room or gives up its subject, and may
-/// refuse large readings for good. It has each reading that was acknowledged before, and a refusal harms no other message.
+/// Meters whose readings a stream captures, and whose states it does not. The stream may be in another region, may be full until it gets room or gives up
+/// its subject, and may refuse large readings for good. It has each reading that was acknowledged before, in order, and a refusal harms no other message.
 /// </summary>
 public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
 {
@@ -21,9 +22,11 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
 
     private readonly List<Post> _readings = [];
     private readonly Dictionary<Device, int> _highestQos = [];
+    private Site _home = null!;
     private JetStreamClient _owner = null!;
     private JsonObject _config = null!;
     private Destination _stored = null!;
+    private string? _limit;
     private double _largeShare;
     private bool _isGivenUp;
 
@@ -31,20 +34,27 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
 
     public override async Task SetUpAsync()
     {
-        _owner = ConnectJetStream(Fleet.Site, Fleet.Account.Owner, "owner");
+        _home = Fleet.Site.Role == SiteRole.Region ? Random.Pick(World.Regions) : Fleet.Site;
+        _owner = ConnectJetStream(_home, Fleet.Account.Owner, "owner");
+        _limit = Random.Pick<string?>(null, null, "max_msgs", "max_bytes");
         _config = new JsonObject
         {
             ["name"] = Stream,
             ["subjects"] = new JsonArray($"{Root}.reading.>"),
-            ["num_replicas"] = Fleet.Site.Replicas,
-            ["placement"] = Fleet.Site.Placement,
+            ["num_replicas"] = _home.Replicas,
+            ["placement"] = _home.Placement,
             ["duplicate_window"] = JetStreamClient.Nanoseconds(TimeSpan.FromHours(1)),
             ["discard"] = "new",
-            ["max_msgs"] = Random.Chance(0.4) ? Random.Size(5, 100) : -1,
+            ["max_msgs"] = _limit == "max_msgs" ? Random.Size(5, 100) : -1,
+            ["max_bytes"] = _limit == "max_bytes" ? Random.Size(2 * LargestMessage, 5 * LargestMessage) : -1,
             ["max_msg_size"] = _largeShare > 0 ? LargestMessage : -1,
         };
         Tell($"has {_config.ToJsonString()}");
         await Task.WhenAll(base.SetUpAsync(), _owner.CreateStreamAsync(_config));
+        if (_home != Fleet.Site)
+        {
+            await AwaitNewsOfStreamAsync();
+        }
     }
 
     public override Task RunAsync() => Task.WhenAll(base.RunAsync(), MakeRoomAsync());
@@ -55,17 +65,19 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
         Fleet.Devices.ForEach(CheckThrownOut);
         AllowRepeats();
         await _owner.ReadIntoAsync(Stream, _stored);
+        CheckOrder(await _owner.ReadAsync(Stream));
     }
 
     public override async Task CheckRestoredAsync(RestoredBackup backup)
     {
-        if (backup.Original == Fleet.Site)
+        if (backup.Original == _home)
         {
             var auditor = ConnectJetStream(backup.Copy, Fleet.Account.Owner, "auditor");
             await auditor.ReadIntoAsync(Stream, _stored.InBackup(backup));
             await auditor.Nats.CloseAsync();
-            await base.CheckRestoredAsync(backup);
         }
+
+        await base.CheckRestoredAsync(backup);
     }
 
     protected override void AddDevices()
@@ -90,6 +102,12 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
         var (qos, isState) = (Math.Min(_highestQos[device], Random.Pick(0, 1, 1, 2, 2)), Random.Chance(0.25));
         var size = !isState && Random.Chance(_largeShare) ? LargestMessage + Random.Size(1, 2000) : Random.Size(1, 500);
         Publish(device, $"{Root}/{(isState ? "state" : "reading")}/{device.Name}", qos, size, isRetained: isState);
+        for (var count = !isState && Random.Chance(0.2) ? Random.Next(1, 4) : 0; count > 0; count--)
+        {
+            // A small reading fits where the one before it has found no room.
+            Publish(device, $"{Root}/reading/{device.Name}", qos, size: 1);
+        }
+
         if (!isState && Random.Chance(0.15))
         {
             Publish(device, $"{Root}/state/{device.Name}", qos, size: 0, isRetained: true);
@@ -140,20 +158,47 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
     private void CheckThrownOut(Device device)
     {
         if (_highestQos.ContainsKey(device) && device.Line.Connections.Find(one => one is { AcceptedAt: not null, Reason: Reason.QuotaExceeded }
-                && Fleet.WasSteady(Fleet.Site, one.EndedAt!.Value, one.EndedAt.Value)) is { } connection)
+                && WasSteady(one.EndedAt!.Value)) is { } connection)
         {
             Ledger.Report("mqtt device: is thrown out, for a message that a stream refuses", $"{device.Name} at {connection.EndedAt?.TotalSeconds:F3} s");
         }
     }
 
+    private bool WasSteady(TimeSpan at) => Fleet.WasSteady(Fleet.Site, at, at)
+        && (_home == Fleet.Site || (Fleet.WasSteady(_home, at, at) && Fleet.WereLinesSteady(at, Fleet.Site, _home)));
+
+    /// <summary>The ledger only compares messages of which one was acknowledged before the other was sent. A meter does not wait for that.</summary>
+    private void CheckOrder(List<StoredMessage> stored)
+    {
+        var posts = stored.Select(one => Fleet.Find(one.Payload)).OfType<Post>().Where(static post => post is { Sent.Qos: > 0, IsSentAgain: false });
+        foreach (var series in posts.GroupBy(static post => (post.Connection, post.Sent.Qos)).Where(static series => series.Key.Connection is not null))
+        {
+            foreach (var (_, overtaken) in series.Zip(series.Skip(1)).Where(pair => _readings.IndexOf(pair.Second) < _readings.IndexOf(pair.First)))
+            {
+                _stored.Report("out of the order of its connection", overtaken.Message);
+            }
+        }
+    }
+
+    /// <summary>Until a server has heard of a stream in another region, no stream captures the readings of its meters.</summary>
+    private async Task AwaitNewsOfStreamAsync()
+    {
+        foreach (var server in Fleet.Site.Processes)
+        {
+            var asker = new JetStreamClient(Connect(() => [server], Fleet.Account.Owner, "asker"));
+            await asker.InsistAsync($"STREAM.INFO.{Stream}", isAlsoPassing: static answer => answer.Error == ApiAnswer.StreamNotFound);
+            await asker.Nats.CloseAsync();
+        }
+    }
+
     private async Task MakeRoomAsync()
     {
-        if ((int)_config["max_msgs"]! > 0)
+        if (_limit is not null)
         {
             await PauseAsync(20);
             _isGivenUp = Random.Chance(0.4);
             Tell(_isGivenUp ? $"gives {Stream} another subject" : $"lifts the limit of {Stream}");
-            _config[_isGivenUp ? "subjects" : "max_msgs"] = _isGivenUp ? new JsonArray($"{Root}.other") : -1;
+            _config[_isGivenUp ? "subjects" : _limit] = _isGivenUp ? new JsonArray($"{Root}.other") : -1;
             _readings.FindAll(static post => post.Sent.Payload.Length <= LargestMessage).ForEach(ExcuseIfGivenUp);
             await _owner.RequireAsync($"STREAM.UPDATE.{Stream}", _config);
         }

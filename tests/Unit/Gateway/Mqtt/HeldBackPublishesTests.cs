@@ -47,9 +47,9 @@ public sealed class HeldBackPublishesTests
     public void MessagesOfOneRound_AllWait_IfTheEarlierOnesAreStoredMeanwhile()
     {
         var notes = new RefusalNotes { Ticket = 0 };
-        notes.HoldBack([new RefusedPublish(Ticket: 0, default, _around, Hold("waits"))], refusing: [_around]);
+        notes.HoldBack([new RefusedPublish(Ticket: 0, default, _around, Hold("waits"))]);
         notes.BeginRun();
-        notes.HoldBack([], refusing: []);
+        notes.HoldBack([]);
         Assert.True(notes.IsHeldBack(_around));
         notes.BeginRun();
         Assert.False(notes.IsHeldBack(_around));
