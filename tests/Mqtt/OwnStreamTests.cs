@@ -192,16 +192,16 @@ public sealed class OwnStreamTests(SharedServer server)
         Assert.Equal("012", $"{(await second.TakeAsync())[0]}{(await second.TakeAsync())[0]}{(await second.TakeAsync())[0]}");
     }
 
-    /// <summary>As before, the second message comes in a later batch. The stream has no limit of its own.</summary>
+    /// <summary>The first message fills a batch, so the second comes in the next. The stream has no limit of its own, and shares none with the log.</summary>
     [Fact, Trait("Stage", "extended")]
     public async Task A_message_that_fits_does_not_overtake_the_first_one_that_a_full_server_refuses_for_a_stream()
     {
-        await using var small = new MqttServer { More = "jetstream { max_file_store: 20000 }" };
+        await using var small = new MqttServer { More = "jetstream { max_memory_store: 200000 }" };
         await using var nats = await small.ConnectNatsAsync();
-        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig("T", ["t"]));
+        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig("T", ["t"]) { Storage = StreamConfigStorage.Memory });
         using var device = await ConnectAsync(small.Port);
-        await device.PublishAsync("t", "0".PadRight(17_000));
-        await device.SendAsync([.. device.EncodePublish("t", "1".PadRight(3000), qos: 1, id: 1), .. device.EncodePublish("t", "2", qos: 1, id: 2, flags: 1)]);
+        await device.PublishAsync("t", "0".PadRight(150_000));
+        await device.SendAsync([.. device.EncodePublish("t", "1".PadRight(70_000), qos: 1, id: 1), .. device.EncodePublish("t", "2", qos: 1, id: 2)]);
         await device.PingAsync();
         await device.PingAsync();
         await stream.DeleteMessageAsync(new() { Seq = 1, NoErase = true });

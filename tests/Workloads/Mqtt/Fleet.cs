@@ -26,6 +26,9 @@ public sealed class Fleet
     /// <summary>The site of most of its devices.</summary>
     public Site Site { get; }
 
+    /// <summary>Another region, for whose stream its devices wait; null for none.</summary>
+    public Site? FarSite { get; set; }
+
     public Account Account { get; }
 
     public List<Device> Devices { get; } = [];
@@ -54,9 +57,8 @@ public sealed class Fleet
     public Post? Find(ReadOnlySpan<byte> payload) => Ledger.Find(payload) is { } message ? _posts.GetValueOrDefault(message) : null;
 
     /// <summary>Whether a site was without faults and their consequences for a time.</summary>
-    public bool WasSteady(Site site, TimeSpan from, TimeSpan to) => to >= ReadyAt && !site.Troubles.AreBetween(from - Recovery, to);
-
-    public static bool WereLinesSteady(TimeSpan at, params Site[] sites) => !Array.Exists(sites, site => site.LineTroubles.AreBetween(at - Recovery, at));
+    public bool WasSteady(Site site, TimeSpan from, TimeSpan to) => to >= ReadyAt && !site.Troubles.AreBetween(from - Recovery, to)
+        && (FarSite is not { } far || !Array.Exists([far.Troubles, far.LineTroubles, site.LineTroubles], one => one.AreBetween(from - Recovery, to)));
 
     /// <summary>Whether a server belongs to a cluster of three or more, in which one other server is held, and nothing else has failed of late.</summary>
     public bool IsSpared(Server server) => server.Site.Servers is { Count: >= 3 } servers && !server.IsHeld && servers.Exists(static other => other.IsHeld)

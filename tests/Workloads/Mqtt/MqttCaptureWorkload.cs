@@ -53,6 +53,7 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
         await Task.WhenAll(base.SetUpAsync(), _owner.CreateStreamAsync(_config));
         if (_home != Fleet.Site)
         {
+            Fleet.FarSite = _home;
             await AwaitNewsOfStreamAsync();
         }
     }
@@ -158,14 +159,11 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
     private void CheckThrownOut(Device device)
     {
         if (_highestQos.ContainsKey(device) && device.Line.Connections.Find(one => one is { AcceptedAt: not null, Reason: Reason.QuotaExceeded }
-                && WasSteady(one.EndedAt!.Value)) is { } connection)
+                && Fleet.WasSteady(Fleet.Site, one.EndedAt!.Value, one.EndedAt.Value)) is { } connection)
         {
             Ledger.Report("mqtt device: is thrown out, for a message that a stream refuses", $"{device.Name} at {connection.EndedAt?.TotalSeconds:F3} s");
         }
     }
-
-    private bool WasSteady(TimeSpan at) => Fleet.WasSteady(Fleet.Site, at, at)
-        && (_home == Fleet.Site || (Fleet.WasSteady(_home, at, at) && Fleet.WereLinesSteady(at, Fleet.Site, _home)));
 
     /// <summary>The ledger only compares messages of which one was acknowledged before the other was sent. A meter does not wait for that.</summary>
     private void CheckOrder(List<StoredMessage> stored)
