@@ -36,7 +36,7 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
     {
         _home = Fleet.Site.Role == SiteRole.Region ? Random.Pick(World.Regions) : Fleet.Site;
         _owner = ConnectJetStream(_home, Fleet.Account.Owner, "owner");
-        _limit = Random.Pick<string?>(null, null, "max_msgs", "max_bytes");
+        _limit = Random.Pick<string?>(null, null, "max_msgs", "max_bytes", "max_bytes");
         _config = new JsonObject
         {
             ["name"] = Stream,
@@ -62,6 +62,8 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
 
     public override async Task SettleAsync()
     {
+        // A step that had no answer may have been carried out after the last one.
+        await _owner.RequireAsync($"STREAM.UPDATE.{Stream}", _config);
         await base.SettleAsync();
         Fleet.Devices.ForEach(CheckThrownOut);
         AllowRepeats();
@@ -103,9 +105,10 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
         var (qos, isState) = (Math.Min(_highestQos[device], Random.Pick(0, 1, 1, 2, 2)), Random.Chance(0.25));
         var size = !isState && Random.Chance(_largeShare) ? LargestMessage + Random.Size(1, 2000) : Random.Size(1, 500);
         Publish(device, $"{Root}/{(isState ? "state" : "reading")}/{device.Name}", qos, size, isRetained: isState);
-        for (var count = !isState && Random.Chance(0.2) ? Random.Next(1, 4) : 0; count > 0; count--)
+        if (Random.Chance(_limit == "max_bytes" ? 0.8 : 0.05))
         {
-            // A small reading fits where the one before it has found no room.
+            // These two arrive while the server stores the one before, so they are one run. The small one fits where the large one finds no room.
+            Publish(device, $"{Root}/reading/{device.Name}", qos, Random.Next(1000, 2000));
             Publish(device, $"{Root}/reading/{device.Name}", qos, size: 1);
         }
 
@@ -193,6 +196,13 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
     {
         if (_limit is not null)
         {
+            // After each step the stream fills up once more, and the first message that it refuses can be overtaken.
+            for (var steps = _limit == "max_bytes" ? Random.Next(0, 20) : 0; steps > 0 && await PauseAsync(1); steps--)
+            {
+                _config[_limit] = (int)_config[_limit]! + LargestMessage;
+                await _owner.RequireAsync($"STREAM.UPDATE.{Stream}", _config);
+            }
+
             await PauseAsync(20);
             _isGivenUp = Random.Chance(0.4);
             Tell(_isGivenUp ? $"gives {Stream} another subject" : $"lifts the limit of {Stream}");
