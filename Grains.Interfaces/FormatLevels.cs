@@ -93,6 +93,9 @@ public static class FormatLevels
     /// <summary>Servers that get no replicas because of the tag <c>!jetstream</c>. An older server would place them differently.</summary>
     public const int ExcludedServers = 5;
 
+    /// <summary>Every leader takes the marks of runs out of a batch. An older one would store them, and show them as reply subjects.</summary>
+    public const int RunMarks = 5;
+
     /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>
     public static int Of(ConsumerSettings consumer) => consumer is { OrderBy: "", DeadLetters: "" } ? Streams : KeysAndLetters;
 

@@ -85,7 +85,7 @@ public readonly ref struct NewRecord
 
     /// <summary>A message of one batch, unchanged, for another.</summary>
     public static NewRecord Of(scoped in Record stored) =>
-        new(stored.Subject, stored.StoredReply, stored.MessageId, stored.Headers, stored.Payload, stored.IsEncrypted);
+        new(stored.Subject, stored.ReplyTo, stored.MessageId, stored.Headers, stored.Payload, stored.IsEncrypted);
 
     /// <summary>The same message of a stream, as a part of a run. The buffer has <see cref="RunMark.Bytes"/>.</summary>
     public NewRecord InRun(long run, Span<byte> buffer) => new(Subject, RunMark.Write(run, buffer), MessageId, Headers, Payload, IsEncrypted);

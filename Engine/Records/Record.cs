@@ -32,10 +32,13 @@ public readonly ref struct Record
     /// <summary>The subject that the message was published on; empty means the channel's own name.</summary>
     public ReadOnlySpan<byte> Subject => _bytes.Slice(RecordHeaderBytes, SubjectLength);
 
-    public ReadOnlySpan<byte> ReplyTo => HasRun ? [] : StoredReply;
+    public ReadOnlySpan<byte> ReplyTo => _bytes.Slice(RecordHeaderBytes + SubjectLength, ReplyLength);
 
-    /// <summary>The <see cref="RunMark">run</see> in which it was published; null for none.</summary>
-    public long? Run => HasRun ? RunMark.Read(StoredReply) : null;
+    /// <summary>
+    /// The <see cref="RunMark">run</see> of a message on its way to the leader; null for none. A client of NATS Streaming, whose messages have no subject,
+    /// may give any reply subject.
+    /// </summary>
+    public long? Run => ReplyLength == RunMark.Bytes && SubjectLength > 0 ? RunMark.Read(ReplyTo) : null;
 
     /// <summary>The publisher's own id of the message: STAN's guid, later Nats-Msg-Id.</summary>
     public ReadOnlySpan<byte> MessageId => _bytes.Slice(RecordHeaderBytes + SubjectLength + ReplyLength, MessageIdLength);
@@ -46,11 +49,6 @@ public readonly ref struct Record
     public bool IsEncrypted => BinaryPrimitives.ReadUInt16LittleEndian(_bytes[PayloadFormOffset..]) == EncryptedForm;
 
     public ReadOnlySpan<byte> Payload => _bytes[(_bytes.Length - PayloadLength)..];
-
-    internal ReadOnlySpan<byte> StoredReply => _bytes.Slice(RecordHeaderBytes + SubjectLength, ReplyLength);
-
-    /// <summary>A client of NATS Streaming, whose messages have no subject, may give any reply subject.</summary>
-    private bool HasRun => SubjectLength > 0 && RunMark.IsOne(StoredReply);
 
     private int SubjectLength => BinaryPrimitives.ReadUInt16LittleEndian(_bytes[SubjectLengthOffset..]);
 

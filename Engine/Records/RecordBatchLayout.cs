@@ -14,7 +14,7 @@ namespace Bayou.Records;
 ///  24  i64 timestamp, Unix nanoseconds       (L)   18  u16 0, or 1 if the payload is encrypted
 ///  32  u64 term of the leader that stamped   (L)   20  u32 headers length
 ///  40  u64 producer: the gateway that built it     24  u32 payload length
-///  48  u64 number of the batch within producer     28  subject, reply or RunMark, message id, headers, payload
+///  48  u64 number of the batch within producer     28  subject, reply, message id, headers, payload
 ///  56  u32 accounted bytes, see Accounting   (L)
 ///  60  u32 batches of the producer that were under way when this one was sent
 /// </code>

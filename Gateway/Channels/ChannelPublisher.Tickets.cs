@@ -18,8 +18,8 @@ public sealed partial class ChannelPublisher
     /// <inheritdoc/>
     public ISubjectCapture? Capture { get; set; }
 
-    /// <summary>Whether messages with a ticket get a <see cref="RunMark"/>. The streams of MQTT have their own ways to keep the order.</summary>
-    public bool MarksRuns { get; set; }
+    /// <summary>Whether messages with a ticket get a <see cref="RunMark"/>; null for never.</summary>
+    public Func<bool>? MarksRuns { get; set; }
 
     /// <summary>As <see cref="TryAdd"/>, for a message that a stream has captured by the subject <paramref name="publishedOn"/>.</summary>
     public bool TryAddCaptured(StreamingConnection sender, in NewRecord message, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> publishedOn) =>
@@ -68,7 +68,7 @@ public sealed partial class ChannelPublisher
         var inbox = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
         MemoryMarshal.Write(inbox, notes.Ticket);
         publishedOn.CopyTo(inbox[sizeof(int)..]);
-        return MarksRuns && notes.Ticket != RefusalNotes.NoTicket
+        return notes.Ticket != RefusalNotes.NoTicket && MarksRuns?.Invoke() == true
             ? TryAddToBatch(sender, message.InRun(notes.Run, stackalloc byte[RunMark.Bytes]), inbox)
             : TryAddToBatch(sender, message, inbox);
     }

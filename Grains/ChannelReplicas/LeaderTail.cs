@@ -121,6 +121,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         bytes = (Stream ?? Early) is { } stream ? stream.Admit(bytes, _nextSequence, _lastTimestamp, Count, _bytes, isCopy, _repeated, RefusedRuns)
             : isCopy || _repeated is null ? bytes
             : _repeated.LeaveOut(bytes, _lastTimestamp);
+        bytes = isOwn ? bytes : RunMark.RemoveAll(bytes);
 
         RecordBatchStamp.Apply(bytes, _nextSequence, _lastTimestamp, term, accountedBytes: 0);
         var batch = LoggedBatch.Read(bytes);

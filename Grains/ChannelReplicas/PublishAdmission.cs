@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
@@ -83,9 +84,9 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
             : CannotDelay(proposal.Header) ? ReplicaUnavailability.NoDelays
             : FindLackOfRoom(proposal.Header) is var lack && channel.Room.Takes(proposal.Header, lack, channel.Tail.Stream) ? null
             : lack;
-        if (reason is not null)
+        if (reason is { } refusal)
         {
-            channel.Tail.RefusedRuns?.Add(proposal.Header, channel.NowNanoseconds);
+            channel.Tail.RefusedRuns?.Add(proposal.Header, Refusals.Read(proposal.ErrorOf(refusal)), channel.NowNanoseconds);
             OnDecided(proposal.Header);
         }
 

@@ -99,7 +99,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
 
     public override void Fail(ReplicaUnavailableException reason)
     {
-        var error = ErrorOf(reason);
+        var error = ErrorOf(reason.Reason);
         for (var proposal = this; proposal is not null; proposal = proposal._attached)
         {
             var isUntaken = !proposal._isTaken && error == Refusals.LeadershipLost;
@@ -107,7 +107,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
         }
     }
 
-    private string ErrorOf(ReplicaUnavailableException reason) => reason.Reason switch
+    public string ErrorOf(ReplicaUnavailability reason) => reason switch
     {
         ReplicaUnavailability.DiskNearlyFull => Refusals.DiskNearlyFull,
         ReplicaUnavailability.Ended => Refusals.ChannelEnded,

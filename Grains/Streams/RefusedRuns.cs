@@ -14,37 +14,45 @@ internal sealed class RefusedRuns(RecordEncryption encryption, bool isMqttLog)
     /// <summary>The rest of a run follows at once, and its sender waits for much less than this minute.</summary>
     private const long RememberedNanoseconds = 60_000_000_000;
 
-    private readonly HashSet<long> _runs = [];
+    private readonly Dictionary<long, PublishVerdict> _runs = [];
     private readonly Queue<(long Run, long Time)> _oldest = new();
 
     /// <summary>Notes a batch that is refused as a whole.</summary>
-    public void Add(in RecordBatch batch, long now)
+    public void Add(in RecordBatch batch, PublishVerdict verdict, long now)
     {
         foreach (var record in batch)
         {
-            Add(record, now);
+            Add(record, verdict, now);
         }
     }
 
-    /// <summary>Notes a message that has found no room, and refuses one that would overtake such a message. Any other keeps its verdict.</summary>
+    /// <summary>
+    /// Notes a message that has found no room, and refuses the rest of its run for the same reason. The verdicts on those would not hold anyway: an expected
+    /// sequence may count on the message that waits.
+    /// </summary>
     public PublishVerdict? Judge(in Record record, PublishVerdict? verdict, long now, int place)
     {
-        if (verdict is { Reason: PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject })
-        {
-            Add(record, now);
-        }
-
         while (_oldest.TryPeek(out var oldest) && now - oldest.Time > RememberedNanoseconds)
         {
             _runs.Remove(_oldest.Dequeue().Run);
         }
 
-        return verdict is null && _runs.Count > 0 && RunOf(record) is { } run && _runs.Contains(run) ? new(place, PublishRefusal.TooManyBytes) : verdict;
+        if (_runs.Count > 0 && verdict is not { Reason: PublishRefusal.Duplicate } && RunOf(record) is { } run && _runs.TryGetValue(run, out var first))
+        {
+            return first with { Place = place };
+        }
+
+        if (verdict is { Reason: PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject } lack)
+        {
+            Add(record, lack, now);
+        }
+
+        return verdict;
     }
 
-    private void Add(in Record record, long now)
+    private void Add(in Record record, PublishVerdict verdict, long now)
     {
-        if (RunOf(record) is { } run && _runs.Add(run))
+        if (RunOf(record) is { } run && _runs.TryAdd(run, verdict))
         {
             _oldest.Enqueue((run, now));
         }

@@ -17,10 +17,10 @@ public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixtu
 
     private INatsJSContext Streams => servers.Nats.CreateJetStreamContext();
 
-    [Theory, InlineData(4, 1), InlineData(5, 2)]
-    public async Task A_message_waits_for_room_there(int version, int qos)
+    [Theory, InlineData(4, 1, false), InlineData(5, 2, false), InlineData(4, 1, true)]
+    public async Task A_message_waits_for_room_there(int version, int qos, bool isSilent)
     {
-        var stream = await CreateAsync("west", new() { MaxMsgs = 1 });
+        var stream = await CreateAsync("west", new() { MaxMsgs = 1, NoAck = isSilent });
         using var device = await ConnectAsync(servers.Port, Hello.Lasting(version));
         await device.PublishAsync(_name, "fills it");
         await UntilRefusedAsync("west", () => device.SendAsync(device.EncodePublish(_name, "waits", qos, id: 1)));
@@ -42,13 +42,36 @@ public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixtu
         Assert.Equal(["0", "1", "2"], (await ReadAsync()).Select(static payload => payload.TrimEnd()));
     }
 
-    [Theory, InlineData(1000, -1), InlineData(-1, 1000)]
-    public async Task One_that_can_never_pass_gets_its_reason(int maxMessageBytes, int maxBytes)
+    [Theory, InlineData(1000, -1, false), InlineData(-1, 1000, false), InlineData(1000, -1, true)]
+    public async Task One_that_can_never_pass_gets_its_reason(int maxMessageBytes, int maxBytes, bool isSilent)
     {
-        await CreateAsync("west", new() { MaxMsgSize = maxMessageBytes, MaxBytes = maxBytes });
+        await CreateAsync("west", new() { MaxMsgSize = maxMessageBytes, MaxBytes = maxBytes, NoAck = isSilent });
         using var device = await ConnectAsync(servers.Port, 5);
         Assert.Equal((0x83, 0), (await device.PublishAsync(_name, new string('x', 2000)), await device.PublishAsync(_name, "fits")));
         Assert.Equal(["fits"], await ReadAsync());
+    }
+
+    /// <summary>The error for such a subject has the status of those that pass.</summary>
+    [Fact]
+    public async Task One_whose_subject_a_transform_makes_too_long_gets_its_reason()
+    {
+        var transform = new SubjectTransform { Src = $"{_name}.*", Dest = $"{new string('d', 64_000)}.{{{{wildcard(1)}}}}" };
+        await Streams.CreateStreamAsync(new StreamConfig(_name, [$"{_name}.*"]) { SubjectTransform = transform, Placement = new() { Cluster = "west" } });
+        using var device = await ConnectAsync(servers.Port, 5);
+        Assert.Equal((0x83, 0), (await device.PublishAsync($"{_name}/{new string('x', 2000)}", ""), await device.PublishAsync($"{_name}/x", "")));
+    }
+
+    [Theory, InlineData("east"), InlineData("west")]
+    public async Task No_stream_captures_the_acks_for_a_device(string region)
+    {
+        await CreateAsync("west", new());
+        var wide = await Streams.CreateStreamAsync(new StreamConfig($"{_name}-wide", ["$PUBACK.>"]) { Placement = new() { Cluster = region } });
+        using var device = await ConnectAsync(servers.Port, 5);
+        await device.PublishAsync(_name, "first");
+        await device.PublishAsync(_name, "second");
+        var last = await Streams.PublishAsync("$PUBACK.own", "of a client");
+        await wide.DeleteAsync();
+        Assert.Equal(1UL, last.Seq);
     }
 
     [Fact]

@@ -209,6 +209,33 @@ public sealed class OwnStreamTests(SharedServer server)
         Assert.Equal("2"u8.ToArray(), (await stream.GetAsync(new() { Seq = 3 })).Message.Data.ToArray());
     }
 
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_message_expires_while_it_waits_for_room()
+    {
+        await using var own = new MqttServer();
+        await using var nats = await own.ConnectNatsAsync();
+        using var watcher = await ConnectAsync(own.Port, 5);
+        using var idle = await ConnectAsync(own.Port, 5);
+        using var device = await ConnectAsync(own.Port, 5);
+        await watcher.SubscribeAsync("t", 1);
+        var (log, retained) = (await FindAsync(nats, "$MQTT_log"), await FindAsync(nats, "$MQTT_rmsgs"));
+        await FillAsync(log, idle, device);
+        await retained.RefreshAsync();
+        await LimitAsync(retained, retained.Info.State.Bytes + 1);
+        await device.SendAsync(device.EncodePublish("t", "stale", qos: 1, id: 1, flags: 1, properties: [0x02, .. Four(2)]));
+        await device.PingAsync();
+        await device.PingAsync();
+        await Task.Delay(TimeSpan.FromSeconds(3), TestContext.Current.CancellationToken);
+        await LimitAsync(log, -1);
+        await LimitAsync(retained, -1);
+        await device.ExpectAckAsync(PubAck, 1);
+
+        using var late = await ConnectAsync(own.Port, 5);
+        await late.SubscribeAsync("t", 1);
+        await device.PublishAsync("t", "fresh");
+        Assert.Equal(("fresh", "fresh"), (await watcher.TakeAsync(), await late.TakeAsync()));
+    }
+
     [Fact]
     public async Task A_will_that_finds_no_room_is_stored_later_unless_its_topic_has_a_newer_value()
     {

@@ -91,6 +91,22 @@ public sealed class RefusalTests(SharedServer server)
         }
     }
 
+    [Fact]
+    public async Task An_expectation_may_count_on_a_message_that_waits()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        var stream = await CreateAsync(nats, new() { MaxMsgs = 1 });
+        using var device = await ConnectAsync(server.Port, 5);
+        await device.PublishAsync(_name, "fills it");
+        await device.SendAsync([.. Enumerable.Range(1, 2).SelectMany(id => device.EncodePublish(_name, "", 1, id, properties: Expecting(id)))]);
+        await device.PingAsync();
+        await device.PingAsync();
+        await stream.UpdateAsync(stream.Info.Config with { MaxMsgs = -1 });
+        Assert.Equal((0, 0), (await device.ExpectAckAsync(PubAck, 1), await device.ExpectAckAsync(PubAck, 2)));
+
+        static byte[] Expecting(int sequence) => [0x26, .. Text("Nats-Expected-Last-Sequence"), .. Text($"{sequence}")];
+    }
+
     /// <summary>These messages take several batches, and a worker makes room at any moment.</summary>
     [Fact]
     public async Task Messages_keep_their_order_in_a_full_work_queue()

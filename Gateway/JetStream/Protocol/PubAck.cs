@@ -61,6 +61,9 @@ internal sealed class PubAck(string stream, string? domain)
         _ => ApiErrors.StreamStoreFailed(verdict.Detail),
     };
 
+    /// <summary>An error that <see cref="VerdictOf"/> takes for final. Some final ones share the status 503 with those that pass.</summary>
+    public static ApiError AsFinal(ApiError error) => error with { Code = ApiErrors.StreamMessageExceedsMaximum.Code };
+
     /// <summary>Reads the ack of another Bayou server; null if the message is stored. One in doubt gets no ack.</summary>
     public static PublishVerdict? VerdictOf(ReadOnlySpan<byte> ack)
     {

@@ -4,6 +4,7 @@ using Bayou.Gateway.JetStream.Events;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -48,7 +49,8 @@ internal sealed partial class StreamPublisher(
 
     public void OnMessage(in PublishedMessage message)
     {
-        if (Retirement?.Excludes(_rules.Config, message) is true)
+        // A stream of all subjects would otherwise get an ack for each message of a device in another region.
+        if (FarInbox.IsOne(message.Subject) || Retirement?.Excludes(_rules.Config, message) is true)
         {
             return;
         }
@@ -178,14 +180,14 @@ internal sealed partial class StreamPublisher(
             backlog.CountRefused(_channel, 1, error.Description);
         }
 
-        Reply(message.ReplyTo, Ack.Refuse(error));
+        Reply(message.ReplyTo, Ack.Refuse(isFinal && FarInbox.IsOne(message.ReplyTo) ? PubAck.AsFinal(error) : error));
         TellUnheard(message, error.Description);
     }
 
-    /// <summary>Answers a publish, unless the stream sends no acks.</summary>
+    /// <summary>Answers a publish, unless the stream sends no acks to its clients.</summary>
     public void Reply(ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload)
     {
-        if (!_rules.Config.NoAck)
+        if (!_rules.Config.NoAck || FarInbox.IsOne(replyTo))
         {
             replies.Send(replyTo, replyTo: [], payload);
         }
@@ -252,7 +254,7 @@ internal sealed partial class StreamPublisher(
             Refuse(message, ApiErrors.StreamMessageExceedsMaximum);
         }
         else if (!(FarInbox.RunOf(message.ReplyTo) is { } run
-            ? TryStoreInRun(message, stored, run)
+            ? TryStoreFromAfar(message, stored, run)
             : TryStore(ConnectionOf(message), stored, rules.Config.NoAck ? [] : message.ReplyTo, message.Subject)))
         {
             Reply(message.ReplyTo, Ack.Refuse(ApiErrors.InsufficientResources));
@@ -260,8 +262,11 @@ internal sealed partial class StreamPublisher(
         }
     }
 
-    private bool TryStoreInRun(in PublishedMessage message, in NewRecord stored, long run) =>
-        TryStore(ConnectionOf(message), stored.InRun(run, stackalloc byte[RunMark.Bytes]), message.ReplyTo, message.Subject);
+    private bool TakesRunMarks() => isKnownToAll(FormatLevels.RunMarks);
+
+    private bool TryStoreFromAfar(in PublishedMessage message, in NewRecord stored, long run) => TakesRunMarks()
+        ? TryStore(ConnectionOf(message), stored.InRun(run, stackalloc byte[RunMark.Bytes]), message.ReplyTo, message.Subject)
+        : TryStore(ConnectionOf(message), stored, message.ReplyTo, message.Subject);
 
     /// <summary>A connection counts its publishes on its read loop only, so a publish that was held is sent as the server's own.</summary>
     private StreamingConnection? OnReadLoop(StreamingConnection? sender) => _held is { IsEndingHere: true } && sender is not null ? _server : sender;
@@ -305,7 +310,9 @@ internal sealed partial class StreamPublisher(
                 // An outbox still forwards what was published for it, whatever its subjects are by then.
                 _publisher = open(this);
                 _publisher.Capture = _rules.IsOutbox ? null : this;
-                _publisher.MarksRuns = !ServerStreams.IsOfMqtt(stream.Name);
+
+                // The streams of MQTT have their own ways to keep the order.
+                _publisher.MarksRuns = ServerStreams.IsOfMqtt(stream.Name) ? null : TakesRunMarks;
             }
 
             return _publisher;

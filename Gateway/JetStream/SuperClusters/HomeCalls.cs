@@ -69,6 +69,9 @@ internal sealed class HomeCalls(SuperClusterMesh mesh, Func<bool> isServing, Cur
         return isQueued;
     }
 
+    /// <inheritdoc cref="ClusterTerms.IsOlder"/>
+    public bool IsOlder(string cluster) => mesh.Find(cluster) is { Terms.IsOlder: true };
+
     /// <summary>
     /// Slows a publisher down while the connection to a cluster fills up, before it starts to refuse messages. On the publisher's read loop only.
     /// </summary>

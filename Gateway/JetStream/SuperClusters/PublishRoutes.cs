@@ -51,8 +51,9 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         }
 
         var address = HomeAddress.OfPublish(key, hops: 1);
-        if (route.Entry.NoAck)
+        if (route.Entry.NoAck && calls.IsOlder(route.Entry.Home))
         {
+            // That release sends no ack for such a stream, whoever asks.
             var isSent = TrySend(route, FarPublisher.MessageOf(held), address);
             return Task.FromResult<PublishVerdict?>(isSent ? null : new(Place: 0, PublishRefusal.LeadershipLost));
         }

@@ -17,7 +17,7 @@ internal interface IHeldPublisher
     bool IsOutdated(RefusedPublish refused);
 
     /// <summary>The message for the next try; null if it is a retained one whose topic has got a later value meanwhile. It then counts as stored.</summary>
-    ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, long run);
+    ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, DateTimeOffset heldAt, long run);
 
     /// <inheritdoc cref="ISubjectCapture.Redirect"/>
     RefusedPublish? Redirect(RefusedPublish waiting);
@@ -129,7 +129,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
             answers.ForEach(_answers.Enqueue);
             foreach (var refused in waiting)
             {
-                var copy = new Copy(refused, refused.Ticket >= 0 ? answers[refused.Ticket] : null, since);
+                var copy = new Copy(refused, refused.Ticket >= 0 ? answers[refused.Ticket] : null, since) { HeldAt = time.GetUtcNow() };
                 copy.Answer?.OpenCount += 1;
                 _copies.Add(copy);
                 _bytes += copy.Cost;
@@ -351,7 +351,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     }
 
     private Task<HeldRecord?[]> RenewAsync(IEnumerable<Copy> copies) =>
-        Task.WhenAll(copies.Select(copy => client.RenewAsync(copy.Refused, copy.Since, _sender.Refusals!.Run).AsTask()));
+        Task.WhenAll(copies.Select(copy => client.RenewAsync(copy.Refused, copy.Since, copy.HeldAt, _sender.Refusals!.Run).AsTask()));
 
     /// <summary>Sends messages again, and removes those that need no further try.</summary>
     private async Task StoreAsync(List<Copy> burst)
@@ -450,6 +450,8 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         public RefusedPublish Refused { get; set; } = refused;
 
         public HeldSince? Since => since;
+
+        public required DateTimeOffset HeldAt { get; init; }
 
         /// <summary>Null for a message of QoS 0.</summary>
         public Answer? Answer => answer;

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
@@ -13,9 +14,6 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// <param name="routes">Null outside a cluster.</param>
 internal sealed class MqttFormats(JetStreamGateway? jetStream, RouteMesh? routes)
 {
-    /// <summary>The first release that knows level 5.</summary>
-    private static readonly Version FirstRelease = new(0, 5);
-
     private bool HasOlderPeer => routes is not null && Array.Exists(routes.Routes, static route => IsOlder(route.Remote?.Bayou));
 
     /// <summary>Whether all servers know the headers of a fence. An older one would show them to devices as properties of the retained message.</summary>
@@ -34,5 +32,5 @@ internal sealed class MqttFormats(JetStreamGateway? jetStream, RouteMesh? routes
 
     private static bool IsOlder(JsonElement? description) =>
         description is { ValueKind: JsonValueKind.Object } bayou && bayou.TryGetProperty("version", out var text) && text.ValueKind == JsonValueKind.String
-        && Version.TryParse(text.GetString()!.Split('-')[0], out var version) && version < FirstRelease;
+        && ServerIdentity.IsBeforeLevel5(text.GetString());
 }

@@ -376,9 +376,13 @@ internal sealed partial class Session : ILogReader
         return _output.Settle(result);
     }
 
-    /// <summary>The seconds for which a message has waited.</summary>
-    private uint AgeOf(StoredMessage message) =>
-        (uint)Math.Max(0, (_stores.Sessions.Now - UnixTime.FromNanoseconds(message.Timestamp).ToUnixTimeMilliseconds()) / 1000);
+    /// <summary>The seconds for which a message has waited, also for room before it was stored.</summary>
+    private uint AgeOf(StoredMessage message)
+    {
+        var stored = UnixTime.FromNanoseconds(message.Timestamp);
+        var since = new DateTimeOffset(Math.Clamp(HeldHeader.Read(message.Headers) ?? stored.UtcTicks, 0, stored.UtcTicks), TimeSpan.Zero);
+        return (uint)Math.Clamp((_stores.Sessions.Now - since.ToUnixTimeMilliseconds()) / 1000, 0, uint.MaxValue);
+    }
 
     /// <summary>Under the lock.</summary>
     private void Complete(Delivery delivery)

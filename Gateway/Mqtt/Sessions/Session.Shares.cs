@@ -212,7 +212,8 @@ internal sealed partial class Session
                 return null;
             }
 
-            headers = HeaderBlock.Rewrite(headers, string.Create(CultureInfo.InvariantCulture, $"Nmqtt-Expiry: {life - age}\r\n"), "Nmqtt-Expiry:");
+            var left = string.Create(CultureInfo.InvariantCulture, $"Nmqtt-Expiry: {life - age}\r\n");
+            headers = HeaderBlock.Rewrite(headers, left, "Nmqtt-Expiry:", HeldHeader.Start);
         }
 
         try

@@ -7,8 +7,8 @@ using Bayou.Grains.Shared.Headers;
 namespace Bayou.Gateway.Mqtt.Stores;
 
 /// <summary>
-/// Says since when a retained message has waited for room, and so that it is older than its sequence. A message at the size limit of a hub has no room for
-/// this header. Its time then shares one header with its QoS, which is as long as those of the QoS and the retain flag together.
+/// Says since when a message has waited for room, if it is retained or expires: it is older than its sequence. A message at the size limit of a hub has no
+/// room for this header. The time of a retained one then shares a header with its QoS, as long as those of the QoS and the retain flag together.
 /// </summary>
 internal static class HeldHeader
 {

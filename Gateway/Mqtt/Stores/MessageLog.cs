@@ -80,11 +80,12 @@ internal sealed class MessageLog
         ArrayPool<byte>.Shared.Return(buffer);
     }
 
-    /// <summary>A message that has waited, as a part of a new run.</summary>
-    public HeldRecord Renew(HeldRecord held, long run)
+    /// <summary>A message that has waited, as a part of a new run. The wait counts against its expiry.</summary>
+    public HeldRecord Renew(HeldRecord held, DateTimeOffset heldAt, long run)
     {
         var message = Stream.Open(held);
-        var others = HeaderBlock.Rewrite(message.Headers, "", MqttRunHeader.Start);
+        var time = MqttHeaders.ReadNumber(message.Headers, MqttHeaders.Expiry) is null ? "" : HeldHeader.Line(heldAt);
+        var others = HeaderBlock.Rewrite(message.Headers, time, HeldHeader.Start, MqttRunHeader.Start);
         var headers = MqttRunHeader.Add(others, run, new byte[others.Length + MqttRunHeader.Bytes]);
         return NewRecord.Of(held.Message.Subject, replyTo: [], held.Message.MessageId, headers, message.Payload).Hold();
     }

@@ -80,6 +80,9 @@ public sealed record ClusterTerms
 
     public bool IsBayou { get; init; }
 
+    /// <summary>Whether the server at the other end is of a release of Bayou before 0.5.0.</summary>
+    public bool IsOlder { get; init; }
+
     /// <summary>Whether a Bayou server has JetStream, and no standbys. A nats-server does not say.</summary>
     public bool HasJetStream { get; init; }
 

@@ -48,6 +48,9 @@ public sealed class ServerIdentity
     /// <summary>The .NET runtime, reported where a NATS server reports its Go version.</summary>
     public static string Runtime { get; } = RuntimeInformation.FrameworkDescription;
 
+    /// <summary>Whether another server's <see cref="BayouVersion"/> is of a release that does not know format level 5.</summary>
+    public static bool IsBeforeLevel5(string? version) => Version.TryParse(version?.Split('-')[0], out var parsed) && parsed < new Version(0, 5);
+
     /// <summary>A random unique name, for inboxes, event ids and a cluster without a configured name.</summary>
     internal static string NewName() => Chance.SecretText("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz", 22);
 

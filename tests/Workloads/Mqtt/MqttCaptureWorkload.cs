@@ -45,6 +45,7 @@ public sealed class MqttCaptureWorkload(World world) : MqttWorkload(world)
             ["placement"] = _home.Placement,
             ["duplicate_window"] = JetStreamClient.Nanoseconds(TimeSpan.FromHours(1)),
             ["discard"] = "new",
+            ["no_ack"] = Random.Chance(0.3),
             ["max_msgs"] = _limit == "max_msgs" ? Random.Size(5, 100) : -1,
             ["max_bytes"] = _limit == "max_bytes" ? Random.Size(2 * LargestMessage, 5 * LargestMessage) : -1,
             ["max_msg_size"] = _largeShare > 0 ? LargestMessage : -1,

@@ -76,6 +76,7 @@ internal sealed class ClusterDescription(
         ServerId = info.ServerId ?? "",
         ServerName = info.ServerName ?? info.ServerId ?? "",
         IsBayou = info.Bayou is not null,
+        IsOlder = ServerIdentity.IsBeforeLevel5(info.Bayou?.Version),
         HasJetStream = info.Bayou is { Jetstream: true },
         Domain = info.Bayou?.Domain ?? "",
         StreamingId = info.Bayou?.StreamingId,

@@ -149,6 +149,20 @@ internal sealed class StreamFixture : IDisposable
         return VerdictCodec.Decode(Append(builder.Build(producerId: 0, batchNumber: 0), now: Second).Verdicts.Span) ?? [];
     }
 
+    /// <summary>Publishes one batch of a device's run, and returns it as it is in the log.</summary>
+    public RecordBatch PublishInRun(long run, params string[] subjects)
+    {
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        foreach (var subject in subjects)
+        {
+            builder.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), replyTo: [], messageId: [], headers: [], []).InRun(run, new byte[RunMark.Bytes]));
+        }
+
+        _index++;
+        _tail.RefusedRuns ??= new RefusedRuns(RecordEncryption.None, isMqttLog: false);
+        return Append(builder.Build(producerId: 0, batchNumber: 0), Second);
+    }
+
     /// <summary>Stores a message unjudged, as a restore does.</summary>
     public void Restore(string subject, string headers)
     {

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
+using Bayou.Records;
 using Bayou.Storage.Subjects;
 using Xunit;
 
@@ -139,6 +140,17 @@ public sealed class StreamTailTests : IDisposable
         var verdicts = _stream.Bring(origin, "", ("orders.a", 6), ("orders.a", 7));
         Assert.Equal([new PublishVerdict(0, PublishRefusal.Duplicate, 2)], verdicts);
         Assert.Equal([1, 2, 3], _stream.Messages);
+    }
+
+    [Fact]
+    public void RestOfARun_IsRefusedForTheReasonOfItsFirstRefusal_AndNoMarkIsStored()
+    {
+        _stream.Lead(Settings with { MaxMessagesPerSubject = 1, DiscardsNew = true, DiscardsNewPerSubject = true });
+        var (first, offset) = (_stream.PublishInRun(7, "orders.a", "orders.a"), 0);
+        Assert.True(first.TryReadAt(ref offset, 1, out var stored) && stored.ReplyTo.IsEmpty);
+        Assert.Equal(RecordBatchError.None, first.Verify());
+        Assert.Equal([new PublishVerdict(0, PublishRefusal.TooManyOfSubject)], VerdictCodec.Decode(_stream.PublishInRun(7, "orders.b").Verdicts.Span)!);
+        Assert.Equal(1, _stream.PublishInRun(8, "orders.b").Count);
     }
 
     /// <summary>They come again when there is room. Had a later one been taken, they would count as taken, too.</summary>
