@@ -11,16 +11,17 @@ public sealed class NatsConnectionTests
     [Fact]
     public async Task FirstOfSeveralServers_MayBeSlowToGreet()
     {
+        var cancellation = TestContext.Current.CancellationToken;
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
         var connecting = NatsConnection.ConnectAsync([(IPEndPoint)listener.LocalEndpoint, (IPEndPoint)listener.LocalEndpoint]);
-        using var socket = await listener.AcceptSocketAsync();
-        await Task.WhenAny(connecting, Task.Delay(TimeSpan.FromSeconds(3)));
+        using var socket = await listener.AcceptSocketAsync(cancellation);
+        await Task.WhenAny(connecting, Task.Delay(TimeSpan.FromSeconds(3), cancellation));
         Assert.False(connecting.IsCompleted);
 
         await socket.SendAsync("INFO {}\r\n"u8.ToArray());
         using var reader = new StreamReader(new NetworkStream(socket));
-        while (await reader.ReadLineAsync() is not ("PING" or null))
+        while (await reader.ReadLineAsync(cancellation) is not ("PING" or null))
         {
         }
 
