@@ -88,9 +88,11 @@ public sealed class Inbox
 
     /// <summary>
     /// The standard keeps the order of one device's messages with the same topic and QoS. The manual ends its promises at the line to another site,
-    /// so the messages from there have no order here, whether or not their device has changed its server.
+    /// so the messages from there have no order here, whether or not their device has changed its server. Nor has one that was sent again and expires:
+    /// the copy that was acknowledged may be gone when a paused server stores another.
     /// </summary>
-    private string OrderKeyOf(Message message) => _fleet[message] is { Connection: not null } post && post.Site == Devices[0].Site
-        ? $"{message.Publisher} {post.Topic} {post.Sent.Qos}"
-        : message.Name;
+    private string OrderKeyOf(Message message) =>
+        _fleet[message] is { Connection: not null } and not { IsSentAgain: true, Life: not null } and var post && post.Site == Devices[0].Site
+            ? $"{message.Publisher} {post.Topic} {post.Sent.Qos}"
+            : message.Name;
 }
