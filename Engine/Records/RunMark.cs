@@ -11,6 +11,9 @@ public static class RunMark
 {
     public const int Bytes = 1 + sizeof(long);
 
+    /// <summary>The number of a run is even. This bit is added for all its messages but the first that goes to a stream.</summary>
+    public const long Continues = 1;
+
     /// <summary>No text in UTF-8 has this byte.</summary>
     private const byte Start = 0xFF;
 

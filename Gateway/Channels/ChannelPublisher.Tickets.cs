@@ -69,7 +69,7 @@ public sealed partial class ChannelPublisher
         MemoryMarshal.Write(inbox, notes.Ticket);
         publishedOn.CopyTo(inbox[sizeof(int)..]);
         return notes.Ticket != RefusalNotes.NoTicket && MarksRuns?.Invoke() == true
-            ? TryAddToBatch(sender, message.InRun(notes.Run, stackalloc byte[RunMark.Bytes]), inbox)
+            ? TryAddToBatch(sender, message.InRun(notes.TakeMark(this), stackalloc byte[RunMark.Bytes]), inbox)
             : TryAddToBatch(sender, message, inbox);
     }
 
@@ -96,7 +96,7 @@ public sealed partial class ChannelPublisher
             first = count++ == 0 ? verdict : first;
             if (error is null && (!notes.IsRepeating || verdict.NeverFits))
             {
-                Count(verdict.Reason, isTold: false);
+                Count(verdict, isTold: false);
             }
 
             // A batch with a writer of its own is atomic, so its messages cannot be sent again one by one.

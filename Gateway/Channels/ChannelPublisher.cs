@@ -493,7 +493,7 @@ public sealed partial class ChannelPublisher(
             refused = verdict is null ? refused : refused[1..];
             if (verdict is { IsStored: false, Reason: var reason })
             {
-                Count(reason, isTold: !ackInbox.IsEmpty);
+                Count(verdict.Value, isTold: !ackInbox.IsEmpty);
                 if (reason != PublishRefusal.Duplicate)
                 {
                     sender.NoteRefusal();
@@ -519,13 +519,14 @@ public sealed partial class ChannelPublisher(
     /// <summary>
     /// Counts a refusal for the operator. A full or sealed stream always counts; a failed expectation is routine and counts only if the publisher is not told.
     /// </summary>
-    private void Count(PublishRefusal reason, bool isTold)
+    private void Count(PublishVerdict verdict, bool isTold)
     {
-        var text = reason switch
+        var text = verdict.Reason switch
         {
             PublishRefusal.Duplicate => null,
             PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject => "the stream is full, and discards new messages",
             PublishRefusal.Sealed => "the stream is sealed",
+            _ when RefusedPublish.LacksRoom(verdict) => verdict.Detail,
             _ => isTold ? null : "their headers ask for what the stream does not have or allow",
         };
         if (text is not null)

@@ -31,8 +31,8 @@ public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, IPublish
     /// <summary>Whether it is surely not stored, and can be sent again until the channel has room.</summary>
     public bool CanWait => Channel is not null && (Verdict.Reason == PublishRefusal.None || LacksRoom(Verdict));
 
-    /// <summary>Whether a limit of the channel, its account or its server has refused a message.</summary>
-    public static bool LacksRoom(PublishVerdict verdict) => verdict is { Reason: PublishRefusal.Other, Detail: Refusals.ServerFull }
+    /// <summary>Whether a limit of the channel, its account or its server has refused a message, or may have refused one before it.</summary>
+    public static bool LacksRoom(PublishVerdict verdict) => verdict is { Reason: PublishRefusal.Other, Detail: Refusals.ServerFull or Refusals.OutOfTurn }
         || verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject or PublishRefusal.AccountFull
             or PublishRefusal.DiskNearlyFull;
 }
@@ -48,6 +48,12 @@ public sealed class RefusalNotes
     /// <summary>The channels for which a message of this run was not sent, so that no later one may be.</summary>
     private readonly List<IPublishTarget> _stopped = [];
 
+    /// <summary>The streams that have got a message of this run.</summary>
+    private readonly List<object> _begun = [];
+
+    /// <summary>Names the messages that the sender publishes before it next waits for their answers. Each further try is a new run.</summary>
+    private long _run = Chance.Random.NextInt64() & ~RunMark.Continues;
+
     private List<RefusedPublish>? _refused;
     private List<RefusedPublish>? _unsent;
     private volatile Held? _held;
@@ -58,9 +64,6 @@ public sealed class RefusalNotes
 
     /// <summary>Whether the sender acknowledges that message. One that may wait without an acknowledgement has a negative ticket.</summary>
     public bool IsAcknowledged => Ticket >= 0;
-
-    /// <summary>Names the messages that the sender publishes before it next waits for their answers. Each further try is a new run.</summary>
-    public long Run { get; private set; } = Chance.Random.NextInt64();
 
     /// <summary>Whether the sender only repeats messages whose refusal has been announced.</summary>
     public bool IsRepeating { get; init; }
@@ -74,8 +77,21 @@ public sealed class RefusalNotes
     /// <summary>The held channels stay the same for a whole run, or its last messages would overtake its first. On the sender's read loop only.</summary>
     public void BeginRun()
     {
-        (Run, _heldInRun) = (Run + 1, _held);
+        (_run, _heldInRun) = (_run + 2, _held);
+        _begun.Clear();
         _stopped.Clear();
+    }
+
+    /// <summary>The <see cref="RunMark"/> for the next message to a stream. On the sender's read loop only.</summary>
+    public long TakeMark(object stream)
+    {
+        if (_begun.Contains(stream))
+        {
+            return _run | RunMark.Continues;
+        }
+
+        _begun.Add(stream);
+        return _run;
     }
 
     /// <summary>Lets no further message of this run go to a channel. On the sender's read loop only.</summary>

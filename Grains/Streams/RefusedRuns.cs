@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
@@ -16,6 +17,11 @@ internal sealed class RefusedRuns(RecordEncryption encryption, bool isMqttLog)
 
     private readonly Dictionary<long, PublishVerdict> _runs = [];
     private readonly Queue<(long Run, long Time)> _oldest = new();
+
+    /// <summary>The runs that have begun under this leader; null once no others can be under way. A former leader may have refused a part of those.</summary>
+    private HashSet<long>? _begun = [];
+
+    private long? _firstTime;
 
     /// <summary>Notes a batch that is refused as a whole.</summary>
     public void Add(in RecordBatch batch, PublishVerdict verdict, long now)
@@ -37,6 +43,11 @@ internal sealed class RefusedRuns(RecordEncryption encryption, bool isMqttLog)
             _runs.Remove(_oldest.Dequeue().Run);
         }
 
+        if (_begun is not null)
+        {
+            CheckBeginning(record, now);
+        }
+
         if (_runs.Count > 0 && verdict is not { Reason: PublishRefusal.Duplicate } && RunOf(record) is { } run && _runs.TryGetValue(run, out var first))
         {
             return first with { Place = place };
@@ -48,6 +59,25 @@ internal sealed class RefusedRuns(RecordEncryption encryption, bool isMqttLog)
         }
 
         return verdict;
+    }
+
+    private void CheckBeginning(in Record record, long now)
+    {
+        if (now - (_firstTime ??= now) > RememberedNanoseconds || _begun!.Count >= MaxCount)
+        {
+            _begun = null;
+        }
+        else if (MarkOf(record) is { } mark)
+        {
+            if ((mark & RunMark.Continues) == 0)
+            {
+                _begun.Add(mark);
+            }
+            else if (!_begun.Contains(mark & ~RunMark.Continues))
+            {
+                Add(record, Refusals.Read(Refusals.OutOfTurn), now);
+            }
+        }
     }
 
     private void Add(in Record record, PublishVerdict verdict, long now)
@@ -63,6 +93,8 @@ internal sealed class RefusedRuns(RecordEncryption encryption, bool isMqttLog)
         }
     }
 
-    private long? RunOf(in Record record) =>
+    private long? RunOf(in Record record) => MarkOf(record) & ~RunMark.Continues;
+
+    private long? MarkOf(in Record record) =>
         isMqttLog ? MqttRunHeader.Read(record.IsEncrypted ? encryption.OpenHeaders(record.Headers) : record.Headers) : record.Run;
 }

@@ -68,7 +68,7 @@ public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixtu
         var wide = await Streams.CreateStreamAsync(new StreamConfig($"{_name}-wide", ["$PUBACK.>"]) { Placement = new() { Cluster = region } });
         using var device = await ConnectAsync(servers.Port, 5);
         await device.PublishAsync(_name, "first");
-        await device.PublishAsync(_name, "second");
+        await device.PublishAsync("$PUBACK/0123456789ABCDEF/1/2", "looks like an ack");
         var last = await Streams.PublishAsync("$PUBACK.own", "of a client");
         await wide.DeleteAsync();
         Assert.Equal(1UL, last.Seq);

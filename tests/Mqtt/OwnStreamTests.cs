@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Bayou.TestKit;
+using NATS.Client.Core;
 using NATS.Client.JetStream;
 using NATS.Client.JetStream.Models;
 using NATS.Net;
@@ -210,7 +211,7 @@ public sealed class OwnStreamTests(SharedServer server)
     }
 
     [Fact, Trait("Stage", "extended")]
-    public async Task A_message_expires_while_it_waits_for_room()
+    public async Task A_message_and_a_will_expire_while_they_wait_for_room()
     {
         await using var own = new MqttServer();
         await using var nats = await own.ConnectNatsAsync();
@@ -222,6 +223,9 @@ public sealed class OwnStreamTests(SharedServer server)
         await FillAsync(log, idle, device);
         await retained.RefreshAsync();
         await LimitAsync(retained, retained.Info.State.Bytes + 1);
+        await device.SubscribeAsync("$MQTT/events/disconnected");
+        (await ConnectAsync(own.Port, new Hello(5) { WillTopic = "t", WillQos = 1, WillProperties = [0x02, .. Four(2)] })).Dispose();
+        await device.TakeAsync();
         await device.SendAsync(device.EncodePublish("t", "stale", qos: 1, id: 1, flags: 1, properties: [0x02, .. Four(2)]));
         await device.PingAsync();
         await device.PingAsync();
@@ -229,11 +233,29 @@ public sealed class OwnStreamTests(SharedServer server)
         await LimitAsync(log, -1);
         await LimitAsync(retained, -1);
         await device.ExpectAckAsync(PubAck, 1);
+        await Eventually.HoldsAsync(async () =>
+        {
+            await log.RefreshAsync();
+            return log.Info.State.LastSeq >= 3;
+        });
 
         using var late = await ConnectAsync(own.Port, 5);
         await late.SubscribeAsync("t", 1);
         await device.PublishAsync("t", "fresh");
         Assert.Equal(("fresh", "fresh"), (await watcher.TakeAsync(), await late.TakeAsync()));
+    }
+
+    /// <summary>Only a log with a new leader refuses the rest of an unknown run.</summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task The_header_of_runs_means_nothing_from_a_nats_client()
+    {
+        await using var own = new MqttServer();
+        await using var nats = await own.ConnectNatsAsync();
+        using var watcher = await ConnectAsync(own.Port);
+        await watcher.SubscribeAsync("t", 1);
+        await nats.PublishAsync("t", "copied", new NatsHeaders { ["Nmqtt-Qos"] = "1", ["Nmqtt-Run"] = "1" });
+        await nats.PublishAsync("t", "plain", new NatsHeaders { ["Nmqtt-Qos"] = "1" });
+        Assert.Equal("copied", await watcher.TakeAsync());
     }
 
     [Fact]

@@ -19,6 +19,9 @@ internal sealed class PubAck(string stream, string? domain)
     /// <summary>Room that <see cref="Write"/> needs.</summary>
     public int MaxBytes => _prefix.Length + MaxNumberBytes + DuplicateEnd.Length;
 
+    /// <summary>The refusal of a size that no stream takes. Release 0.4.0 does not send it <see cref="AsFinal"/>.</summary>
+    public static ApiError TooLarge { get; } = ApiErrors.StreamStoreFailed("message too large");
+
     private static ReadOnlySpan<byte> End => "}"u8;
 
     private static ReadOnlySpan<byte> DuplicateEnd => ",\"duplicate\": true}"u8;
@@ -78,7 +81,7 @@ internal sealed class PubAck(string stream, string? domain)
             var verdict = Refusals.Read(error.Description ?? "");
             return error.ErrorCode == ApiErrors.ClusterNotAvail.ErrorCode ? new(Place: 0, PublishRefusal.LeadershipLost)
                 : Array.FindIndex(Passing, reason => ErrorOf(new(Place: 0, reason)) == error) is >= 0 and var place ? new(Place: 0, Passing[place])
-                : verdict with { NeverFits = error.Code != ApiErrors.ClusterNotAvail.Code };
+                : verdict with { NeverFits = error.Code != ApiErrors.ClusterNotAvail.Code || error == TooLarge };
         }
         catch (JsonException)
         {

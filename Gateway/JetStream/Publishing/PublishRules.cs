@@ -67,7 +67,7 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
         {
             RecordFault.None => null,
             RecordFault.IdTooLong => StreamHeaderExceedsMaximum,
-            RecordFault.TooLarge => StreamStoreFailed("message too large"),
+            RecordFault.TooLarge => PubAck.TooLarge,
             var fault => StreamStoreFailed(fault.Describe()),
         };
     }
@@ -94,7 +94,7 @@ internal sealed class PublishRules(string stream, StreamConfig config, SubjectTr
     /// <summary>The sizes that nats-server takes. Larger messages that are stored already can still be read, copied and restored.</summary>
     private ApiError? CheckSize(in PublishedMessage message, ReadOnlySpan<byte> subject, byte[] sender) =>
         Accounting.SizeInStream(subject, message.Headers, message.Payload) + sender.Length > MaxFileRecordBytes && config.Storage != StorageType.Memory
-            ? StreamStoreFailed("message too large")
+            ? PubAck.TooLarge
         : message.Headers.Length + sender.Length > ushort.MaxValue - (IsOutbox ? ForwardOptions.AddedBytes : 0) ? StreamHeaderExceedsMaximum
         : null;
 

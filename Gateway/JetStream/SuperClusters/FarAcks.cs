@@ -23,7 +23,7 @@ internal sealed class FarAcks : IInternalSubscriber
     }
 
     /// <summary>Sends a message before it returns. The result is null if it is stored.</summary>
-    /// <param name="run">The <see cref="RefusalNotes.Run"/> of its sender.</param>
+    /// <param name="run">From <see cref="RefusalNotes.TakeMark"/>.</param>
     /// <param name="trySend">Sends it with this reply subject; false if it has not left.</param>
     public async Task<PublishVerdict?> AskAsync(long run, Func<byte[], bool> trySend)
     {

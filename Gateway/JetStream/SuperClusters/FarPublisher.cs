@@ -28,7 +28,8 @@ internal sealed class FarPublisher(PublishRoutes routes, string key, SubjectRout
         return true;
     }
 
-    public Task<PublishVerdict?> AskAsync(StreamingConnection sender, HeldRecord message) => routes.AskHomeAsync(key, router, message, sender.Refusals!.Run);
+    public Task<PublishVerdict?> AskAsync(StreamingConnection sender, HeldRecord message) =>
+        routes.AskHomeAsync(key, router, message, sender.Refusals!.TakeMark(this));
 
     public void CountRefused(PublishVerdict verdict) => routes.CountRefused(key, PubAck.ErrorOf(verdict).Description);
 

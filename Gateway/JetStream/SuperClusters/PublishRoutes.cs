@@ -53,7 +53,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         var address = HomeAddress.OfPublish(key, hops: 1);
         if (route.Entry.NoAck && calls.IsOlder(route.Entry.Home))
         {
-            // That release sends no ack for such a stream, whoever asks.
+            // That release sends no ack for such a stream, not even to a server.
             var isSent = TrySend(route, FarPublisher.MessageOf(held), address);
             return Task.FromResult<PublishVerdict?>(isSent ? null : new(Place: 0, PublishRefusal.LeadershipLost));
         }
@@ -223,7 +223,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
 
         public void OnMessage(in PublishedMessage message)
         {
-            if (hops == 0 && route.IsTakenByOtherStream(message.Subject))
+            if (FarInbox.IsOne(message.Subject) || (hops == 0 && route.IsTakenByOtherStream(message.Subject)))
             {
                 return;
             }

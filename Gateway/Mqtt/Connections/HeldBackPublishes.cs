@@ -17,7 +17,7 @@ internal interface IHeldPublisher
     bool IsOutdated(RefusedPublish refused);
 
     /// <summary>The message for the next try; null if it is a retained one whose topic has got a later value meanwhile. It then counts as stored.</summary>
-    ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, DateTimeOffset heldAt, long run);
+    ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, DateTimeOffset heldAt, RefusalNotes notes);
 
     /// <inheritdoc cref="ISubjectCapture.Redirect"/>
     RefusedPublish? Redirect(RefusedPublish waiting);
@@ -351,7 +351,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     }
 
     private Task<HeldRecord?[]> RenewAsync(IEnumerable<Copy> copies) =>
-        Task.WhenAll(copies.Select(copy => client.RenewAsync(copy.Refused, copy.Since, copy.HeldAt, _sender.Refusals!.Run).AsTask()));
+        Task.WhenAll(copies.Select(copy => client.RenewAsync(copy.Refused, copy.Since, copy.HeldAt, _sender.Refusals!).AsTask()));
 
     /// <summary>Sends messages again, and removes those that need no further try.</summary>
     private async Task StoreAsync(List<Copy> burst)

@@ -48,8 +48,8 @@ internal sealed partial class MqttConnection : IHeldPublisher
 
     public bool IsOutdated(RefusedPublish refused) => refused is { IsOvertaken: true, CanWait: true } && _account!.Stores.Retained.HasRefused(refused);
 
-    public async ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, DateTimeOffset heldAt, long run) =>
-        _account!.Stores.Log.Stream.HasRefused(refused) ? _account.Stores.Log.Renew(refused.Message!, heldAt, run)
+    public async ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, DateTimeOffset heldAt, RefusalNotes notes) =>
+        _account!.Stores.Log.Stream.HasRefused(refused) ? _account.Stores.Log.Renew(refused.Message!, heldAt, notes)
         : since is { } mark && _account.Stores.Retained.HasRefused(refused) ? await _account.Stores.Retained.RenewAsync(refused.Message!, mark)
         : refused.Message;
 

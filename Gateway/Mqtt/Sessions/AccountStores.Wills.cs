@@ -155,9 +155,10 @@ internal sealed partial class AccountStores
             Retained.Add(copies.Sender, message.Subject, message, headers);
         }
 
-        if (will.Owed is { ToLog: true })
+        if (will.Owed is { ToLog: true, Since: var since })
         {
-            AddToLog(copies.Sender, message.Subject, message, id);
+            var headers = HeldHeader.AddIfExpiring(message.Headers, DateTimeOffset.FromUnixTimeMilliseconds(since));
+            AddToLog(copies.Sender, message.Subject, message with { Headers = headers }, id);
         }
 
         SendTouched(copies.Sender);

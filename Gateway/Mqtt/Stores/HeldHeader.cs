@@ -22,6 +22,10 @@ internal static class HeldHeader
 
     public static string Line(DateTimeOffset time) => Line(time.UtcTicks);
 
+    /// <summary>The headers of a message for the log, where the time matters only for its expiry.</summary>
+    public static ReadOnlySpan<byte> AddIfExpiring(ReadOnlySpan<byte> headers, DateTimeOffset time) =>
+        MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry) is null ? headers : HeaderBlock.Rewrite(headers, Line(time), Start);
+
     /// <summary>The time in ticks; null for a message that has not waited.</summary>
     public static long? Read(ReadOnlySpan<byte> headers) =>
         long.TryParse(HeaderBlock.Find(headers, Name), CultureInfo.InvariantCulture, out var ticks) ? ticks : null;

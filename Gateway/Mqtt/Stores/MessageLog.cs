@@ -70,23 +70,24 @@ internal sealed class MessageLog
         var headers = WithTtl(message.Headers);
         if (sender.Refusals is not { Ticket: not RefusalNotes.NoTicket } notes)
         {
+            // A NATS client may have copied the header from the log, and would be refused for a run that is not its own.
+            headers = MqttRunHeader.Read(headers) is null ? headers : HeaderBlock.Rewrite(headers, "", MqttRunHeader.Start);
             Stream.Add(sender, NewRecord.Of(message.Subject, replyTo: [], message.MessageId, headers, message.Payload), leavesSoon);
             return;
         }
 
         var buffer = ArrayPool<byte>.Shared.Rent(headers.Length + MqttRunHeader.Bytes);
-        headers = MqttRunHeader.Add(headers, notes.Run, buffer);
+        headers = MqttRunHeader.Add(headers, notes.TakeMark(this), buffer);
         Stream.Add(sender, NewRecord.Of(message.Subject, replyTo: [], message.MessageId, headers, message.Payload), leavesSoon);
         ArrayPool<byte>.Shared.Return(buffer);
     }
 
     /// <summary>A message that has waited, as a part of a new run. The wait counts against its expiry.</summary>
-    public HeldRecord Renew(HeldRecord held, DateTimeOffset heldAt, long run)
+    public HeldRecord Renew(HeldRecord held, DateTimeOffset heldAt, RefusalNotes notes)
     {
         var message = Stream.Open(held);
-        var time = MqttHeaders.ReadNumber(message.Headers, MqttHeaders.Expiry) is null ? "" : HeldHeader.Line(heldAt);
-        var others = HeaderBlock.Rewrite(message.Headers, time, HeldHeader.Start, MqttRunHeader.Start);
-        var headers = MqttRunHeader.Add(others, run, new byte[others.Length + MqttRunHeader.Bytes]);
+        var others = HeaderBlock.Rewrite(HeldHeader.AddIfExpiring(message.Headers, heldAt), "", MqttRunHeader.Start);
+        var headers = MqttRunHeader.Add(others, notes.TakeMark(this), new byte[others.Length + MqttRunHeader.Bytes]);
         return NewRecord.Of(held.Message.Subject, replyTo: [], held.Message.MessageId, headers, message.Payload).Hold();
     }
 

@@ -184,7 +184,7 @@ public sealed class HeldBackPublishesTests
 
         public bool IsOutdated(RefusedPublish refused) => false;
 
-        public async ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, DateTimeOffset heldAt, long run)
+        public async ValueTask<HeldRecord?> RenewAsync(RefusedPublish refused, HeldSince? since, DateTimeOffset heldAt, RefusalNotes notes)
         {
             await _begun.Task;
             return IsCleared(Encoding.ASCII.GetString(refused.Message!.Message.Subject), _minute) ? null : refused.Message;

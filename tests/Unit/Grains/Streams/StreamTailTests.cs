@@ -1,4 +1,5 @@
 using System.Text;
+using Bayou.Gateway.Channels;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
@@ -146,11 +147,24 @@ public sealed class StreamTailTests : IDisposable
     public void RestOfARun_IsRefusedForTheReasonOfItsFirstRefusal_AndNoMarkIsStored()
     {
         _stream.Lead(Settings with { MaxMessagesPerSubject = 1, DiscardsNew = true, DiscardsNewPerSubject = true });
-        var (first, offset) = (_stream.PublishInRun(7, "orders.a", "orders.a"), 0);
+        var (first, offset) = (_stream.PublishInRun(6, "orders.a", "orders.a"), 0);
         Assert.True(first.TryReadAt(ref offset, 1, out var stored) && stored.ReplyTo.IsEmpty);
         Assert.Equal(RecordBatchError.None, first.Verify());
         Assert.Equal([new PublishVerdict(0, PublishRefusal.TooManyOfSubject)], VerdictCodec.Decode(_stream.PublishInRun(7, "orders.b").Verdicts.Span)!);
         Assert.Equal(1, _stream.PublishInRun(8, "orders.b").Count);
+    }
+
+    [Fact]
+    public void RestOfARun_IsRefused_IfItsBeginningWentToAnotherLeader()
+    {
+        var (notes, stream) = (new RefusalNotes(), new object());
+        _stream.Lead(Settings);
+        notes.TakeMark(stream);
+        var verdict = Assert.Single(VerdictCodec.Decode(_stream.PublishInRun(notes.TakeMark(stream), "orders.a").Verdicts.Span)!);
+        Assert.True(RefusedPublish.LacksRoom(verdict));
+
+        notes.BeginRun();
+        Assert.Equal((1, 1), (_stream.PublishInRun(notes.TakeMark(stream), "orders.a").Count, _stream.PublishInRun(notes.TakeMark(stream), "orders.b").Count));
     }
 
     /// <summary>They come again when there is room. Had a later one been taken, they would count as taken, too.</summary>
