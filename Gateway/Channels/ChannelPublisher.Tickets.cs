@@ -93,10 +93,17 @@ public sealed partial class ChannelPublisher
                 continue;
             }
 
-            first = count++ == 0 ? verdict : first;
-            if (error is null && (!notes.IsRepeating || verdict.NeverFits))
+            if (RefusedPublish.IsOutOfTurn(verdict))
             {
-                Count(verdict, isTold: false);
+                verdict = RefusedPublish.Unsent;
+            }
+            else
+            {
+                first = count++ == 0 ? verdict : first;
+                if (error is null && (!notes.IsRepeating || verdict.NeverFits))
+                {
+                    Count(verdict, isTold: false);
+                }
             }
 
             // A batch with a writer of its own is atomic, so its messages cannot be sent again one by one.

@@ -31,8 +31,14 @@ public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, IPublish
     /// <summary>Whether it is surely not stored, and can be sent again until the channel has room.</summary>
     public bool CanWait => Channel is not null && (Verdict.Reason == PublishRefusal.None || LacksRoom(Verdict));
 
-    /// <summary>Whether a limit of the channel, its account or its server has refused a message, or may have refused one before it.</summary>
-    public static bool LacksRoom(PublishVerdict verdict) => verdict is { Reason: PublishRefusal.Other, Detail: Refusals.ServerFull or Refusals.OutOfTurn }
+    /// <summary>The verdict on a message that only waits for its turn. That is no refusal: it is not counted, and is sent again at once.</summary>
+    public static PublishVerdict Unsent => new(Place: 0, PublishRefusal.None);
+
+    /// <summary>Whether a leader has sent a message back since it has not seen the beginning of its run. It then counts as <see cref="Unsent"/>.</summary>
+    public static bool IsOutOfTurn(PublishVerdict verdict) => verdict is { Reason: PublishRefusal.Other, Detail: Refusals.OutOfTurn };
+
+    /// <summary>Whether a limit of the channel, its account or its server has refused a message.</summary>
+    public static bool LacksRoom(PublishVerdict verdict) => verdict is { Reason: PublishRefusal.Other, Detail: Refusals.ServerFull }
         || verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject or PublishRefusal.AccountFull
             or PublishRefusal.DiskNearlyFull;
 }
@@ -111,7 +117,7 @@ public sealed class RefusalNotes
         Stop(channel);
         lock (_gate)
         {
-            (_unsent ??= []).Add(new(Ticket, new PublishVerdict(Place: 0, PublishRefusal.None), channel, message) { PublishedOn = publishedOn.ToArray() });
+            (_unsent ??= []).Add(new(Ticket, RefusedPublish.Unsent, channel, message) { PublishedOn = publishedOn.ToArray() });
         }
     }
 

@@ -52,7 +52,11 @@ public sealed class RemotePublishes
         await former;
         if (await storing is { } verdict)
         {
-            if (sender.Refusals is not { IsRepeating: true } || verdict.NeverFits)
+            if (RefusedPublish.IsOutOfTurn(verdict))
+            {
+                verdict = RefusedPublish.Unsent;
+            }
+            else if (sender.Refusals is not { IsRepeating: true } || verdict.NeverFits)
             {
                 stream.CountRefused(verdict);
             }

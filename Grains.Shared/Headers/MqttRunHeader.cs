@@ -24,6 +24,13 @@ public static class MqttRunHeader
         return buffer[..(lines.Length + addedBytes)];
     }
 
+    /// <summary>As <see cref="Add"/>, for a block that may have this header already.</summary>
+    public static ReadOnlySpan<byte> Replace(ReadOnlySpan<byte> headers, long run)
+    {
+        var others = HeaderBlock.Rewrite(headers, "", Start);
+        return Add(others, run, new byte[others.Length + Bytes]);
+    }
+
     /// <summary>Whether the end of a block is this header and no other.</summary>
     public static bool IsAllOf(ReadOnlySpan<byte> end) => end.IndexOf((byte)'\r') == Bytes - 2 && end.Length == Bytes + 2 && end.StartsWith("Nmqtt-Run:"u8);
 

@@ -51,6 +51,25 @@ public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixtu
         Assert.Equal(["fits"], await ReadAsync());
     }
 
+    /// <summary>The stream's leader does not see the first message, and so takes the others for the rest of a run that began at another leader.</summary>
+    [Fact]
+    public async Task Messages_behind_one_that_can_never_pass_are_stored_although_their_device_leaves_and_count_as_no_refusal()
+    {
+        await CreateAsync("west", new() { MaxMsgSize = 1000 });
+        var before = await CountRefusedAsync("west");
+        using var device = await ConnectAsync(servers.Port, 5);
+        string[] payloads = [new('x', 2000), "1", "2"];
+        await device.SendAsync([.. payloads.SelectMany((payload, place) => device.EncodePublish(_name, payload, 1, place + 1)), .. Packet(0xE0, [])]);
+        while (await device.ReadAsync() is not null)
+        {
+            // Until the server has ended the connection.
+        }
+
+        await Eventually.HoldsAsync(async () => (await ReadAsync()).Count == 2);
+        Assert.Equal(["1", "2"], await ReadAsync());
+        Assert.Equal(before, await CountRefusedAsync("west"));
+    }
+
     /// <summary>The error for such a subject has the status of those that pass.</summary>
     [Fact]
     public async Task One_whose_subject_a_transform_makes_too_long_gets_its_reason()
@@ -158,12 +177,12 @@ public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixtu
 
     private async Task UntilRefusedAsync(string region, Func<Task> cause)
     {
-        var before = await CountAsync();
+        var before = await CountRefusedAsync(region);
         await cause();
-        await Eventually.HoldsAsync(async () => await CountAsync() > before);
-
-        Task<double> CountAsync() => servers.Regions[region, 0].ReadMetricAsync("bayou_gateway_publishes_refused_total");
+        await Eventually.HoldsAsync(async () => await CountRefusedAsync(region) > before);
     }
+
+    private Task<double> CountRefusedAsync(string region) => servers.Regions[region, 0].ReadMetricAsync("bayou_gateway_publishes_refused_total");
 
     private async Task<List<string>> ReadAsync()
     {

@@ -3,7 +3,6 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.JetStream.Publishing;
@@ -41,7 +40,7 @@ internal sealed partial class StreamPublisher : ISubjectCapture, IStreamSuccesso
             ?? (rules.NeverFits(stored) ? ApiErrors.StreamMessageExceedsMaximum : null);
         if (refusal is null)
         {
-            return new(Ticket: 0, new PublishVerdict(Place: 0, PublishRefusal.None), Open(), stored.Hold()) { PublishedOn = message.Subject.ToArray() };
+            return new(Ticket: 0, RefusedPublish.Unsent, Open(), stored.Hold()) { PublishedOn = message.Subject.ToArray() };
         }
 
         backlog.CountRefused(_channel, 1, refusal.Description);

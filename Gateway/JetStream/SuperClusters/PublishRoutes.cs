@@ -254,6 +254,6 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
         public void OnReadCompleted(IPublisher publisher) => routes.HoldBack(route, publisher);
 
         public RefusedPublish? TakeOver(in PublishedMessage message) => route.IsTakenByOtherStream(message.Subject) ? null
-            : new(Ticket: 0, new PublishVerdict(Place: 0, PublishRefusal.None), route.Far, FarPublisher.RecordOf(message).Hold());
+            : new(Ticket: 0, RefusedPublish.Unsent, route.Far, FarPublisher.RecordOf(message).Hold());
     }
 }

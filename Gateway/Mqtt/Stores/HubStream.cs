@@ -192,13 +192,14 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
     private static ulong ReadNumber(ReceivedMessage answer, ReadOnlySpan<byte> header) =>
         ulong.TryParse(HeaderBlock.Find(answer.Headers, header), CultureInfo.InvariantCulture, out var number) ? number : 0;
 
-    /// <summary>The reasons that make a difference here: a failed expectation, a size, and a lack of room. After any other the message may be stored.</summary>
+    /// <summary>The reasons that make a difference here: a failed expectation, a size, a turn, a lack of room. After others the message may be stored.</summary>
     private static PublishVerdict VerdictOf(JsonNode ack)
     {
         var (code, text) = (ErrorCodeOf(ack), (string?)ack["error"]!["description"] ?? "");
         PublishVerdict[] ofRoom = [Refusals.Read(text), new(Place: 0, PublishRefusal.TooManyMessages), new(Place: 0, PublishRefusal.TooManyBytes)];
         return code == ApiErrors.StreamWrongLastSequence(0).ErrorCode ? new(Place: 0, PublishRefusal.WrongLastSequence)
             : code == ApiErrors.StreamHeaderExceedsMaximum.ErrorCode || code == ApiErrors.StreamMessageExceedsMaximum.ErrorCode ? TooLarge
+            : text == Refusals.OutOfTurn ? Refusals.Read(text)
             : ofRoom.FirstOrDefault(verdict => RefusedPublish.LacksRoom(verdict) && PubAck.ErrorOf(verdict).Description == text, InDoubt(text));
     }
 
@@ -214,6 +215,12 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
 
         // A publisher may not know of these bytes. Its message is better stored without them than acknowledged and dropped.
         sent = sender is not null && sent.Length > roomBytes ? HeldHeader.Pack(HeaderBlock.Rewrite(sent, "", Safeguards)) : sent;
+        if (sender?.Refusals is { } notes && MqttRunHeader.Read(sent) is not null)
+        {
+            // For the hub, a run begins with the first message that has kept its mark.
+            sent = MqttRunHeader.Replace(sent, notes.TakeMark(this)).ToArray();
+        }
+
         return sent.Length > roomBytes
             ? Task.FromResult((0UL, (PublishVerdict?)TooLarge))
             : ReadAckAsync(hub.PublishAsync([.. Encoding.UTF8.GetBytes(_prefix), .. subject], sent, payload, sender));

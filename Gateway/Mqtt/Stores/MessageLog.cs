@@ -86,8 +86,7 @@ internal sealed class MessageLog
     public HeldRecord Renew(HeldRecord held, DateTimeOffset heldAt, RefusalNotes notes)
     {
         var message = Stream.Open(held);
-        var others = HeaderBlock.Rewrite(HeldHeader.AddIfExpiring(message.Headers, heldAt), "", MqttRunHeader.Start);
-        var headers = MqttRunHeader.Add(others, notes.TakeMark(this), new byte[others.Length + MqttRunHeader.Bytes]);
+        var headers = MqttRunHeader.Replace(HeldHeader.AddIfExpiring(message.Headers, heldAt), notes.TakeMark(this));
         return NewRecord.Of(held.Message.Subject, replyTo: [], held.Message.MessageId, headers, message.Payload).Hold();
     }
 

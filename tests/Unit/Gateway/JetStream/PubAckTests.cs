@@ -16,6 +16,6 @@ public sealed class PubAckTests
     public void RefusalThatPasses_IsReadAsOne(string reason)
     {
         var verdict = PubAck.VerdictOf(new PubAck("S", domain: null).Refuse(PubAck.ErrorOf(Refusals.Read(reason))))!.Value;
-        Assert.Equal((true, false), (RefusedPublish.LacksRoom(verdict), verdict.NeverFits));
+        Assert.Equal((true, false), (RefusedPublish.LacksRoom(verdict) || RefusedPublish.IsOutOfTurn(verdict), verdict.NeverFits));
     }
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Bayou.Gateway.Accounts;
+using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
@@ -9,6 +10,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
@@ -64,6 +66,21 @@ public sealed class HubStreamTests : IDisposable
     {
         Answer(Prefix + ">", _ => Encoding.UTF8.GetString(new PubAck("LOG", "hub").Refuse(PubAck.ErrorOf(Refusals.Read(refusal)))));
         Assert.True((await Assert.ThrowsAsync<MqttException>(() => _stream.WriteAsync("a"u8.ToArray(), [], []))).LacksRoom);
+    }
+
+    /// <summary>The hub would refuse the rest of a run that has no beginning, and take a later large message before it.</summary>
+    [Fact]
+    public void Run_BeginsWithTheFirstMessageThatHasRoomForItsMark()
+    {
+        var (hub, notes, plain) = (Answer(Prefix + ">", static _ => null), new RefusalNotes { Ticket = 0 }, MqttHeaders.Plain(1));
+        var sender = new StreamingConnection { Refusals = notes };
+        int[] sizes = [_stream.MaxMessageBytes - plain.Length, 1, 1];
+        Assert.Equal([null, 0, RunMark.Continues], Array.ConvertAll(sizes, size =>
+        {
+            var headers = MqttRunHeader.Add(plain, notes.TakeMark(this), new byte[plain.Length + MqttRunHeader.Bytes]);
+            _stream.Add(sender, NewRecord.Of("a"u8, replyTo: [], messageId: [], headers, new byte[size]));
+            return MqttRunHeader.Read(Encoding.ASCII.GetBytes(hub.LastHeaders)) & RunMark.Continues;
+        }));
     }
 
     [Fact]

@@ -161,7 +161,7 @@ public sealed class StreamTailTests : IDisposable
         _stream.Lead(Settings);
         notes.TakeMark(stream);
         var verdict = Assert.Single(VerdictCodec.Decode(_stream.PublishInRun(notes.TakeMark(stream), "orders.a").Verdicts.Span)!);
-        Assert.True(RefusedPublish.LacksRoom(verdict));
+        Assert.True(RefusedPublish.IsOutOfTurn(verdict));
 
         notes.BeginRun();
         Assert.Equal((1, 1), (_stream.PublishInRun(notes.TakeMark(stream), "orders.a").Count, _stream.PublishInRun(notes.TakeMark(stream), "orders.b").Count));
