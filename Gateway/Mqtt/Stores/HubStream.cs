@@ -192,7 +192,7 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
     private static ulong ReadNumber(ReceivedMessage answer, ReadOnlySpan<byte> header) =>
         ulong.TryParse(HeaderBlock.Find(answer.Headers, header), CultureInfo.InvariantCulture, out var number) ? number : 0;
 
-    /// <summary>The reasons that make a difference here: a failed expectation, a size, a turn, a lack of room. After others the message may be stored.</summary>
+    /// <summary>The reasons that matter here: a failed expectation, a size, a turn, and a lack of room. After others the message may be stored.</summary>
     private static PublishVerdict VerdictOf(JsonNode ack)
     {
         var (code, text) = (ErrorCodeOf(ack), (string?)ack["error"]!["description"] ?? "");

@@ -68,6 +68,16 @@ public sealed class HubStreamTests : IDisposable
         Assert.True((await Assert.ThrowsAsync<MqttException>(() => _stream.WriteAsync("a"u8.ToArray(), [], []))).LacksRoom);
     }
 
+    [Fact]
+    public async Task MessageThatIsOutOfItsTurn_CountsAsNotSent()
+    {
+        Answer(Prefix + ">", _ => Encoding.UTF8.GetString(new PubAck("LOG", "hub").Refuse(PubAck.ErrorOf(Refusals.Read(Refusals.OutOfTurn)))));
+        var sender = new StreamingConnection { Refusals = new RefusalNotes { Ticket = 0 } };
+        _stream.Add(sender, NewRecord.Of("a"u8, replyTo: [], messageId: [], headers: [], []));
+        await sender.WhenPublishesCompletedAsync().WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+        Assert.Equal(RefusedPublish.Unsent, Assert.Single(sender.Refusals.TakeAll()!).Verdict);
+    }
+
     /// <summary>The hub would refuse the rest of a run that has no beginning, and take a later large message before it.</summary>
     [Fact]
     public void Run_BeginsWithTheFirstMessageThatHasRoomForItsMark()
