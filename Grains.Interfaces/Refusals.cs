@@ -17,7 +17,7 @@ public static class Refusals
     public const string Restoring = "stream is being restored";
     public const string NoDelays = "delayed messages need a channel that is a stream with allow_msg_schedules and retention by limits";
     public const string Stopped = "stream has stopped after a fault of the server";
-    public const string OutOfTurn = "an earlier message of its device went to another leader";
+    public const string OutOfTurn = "an earlier message of its device may not be stored";
     public const string TooManyChannels = "too many channels";
 
     // Only sessions and subscriptions are refused in the following ways, and only NATS Streaming has those.

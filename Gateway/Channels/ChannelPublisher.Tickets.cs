@@ -8,12 +8,14 @@ using Bayou.Records;
 namespace Bayou.Gateway.Channels;
 
 /// <summary>
-/// The publishes of senders with <see cref="RefusalNotes"/>, which get no ack. In place of an inbox each has its ticket, and behind that its
-/// <see cref="RefusedPublish.PublishedOn"/>.
+/// The publishes of senders with <see cref="RefusalNotes"/>, which get no ack. In place of an inbox each has its ticket, a byte for
+/// <see cref="RefusedPublish.IsAnonymous"/>, and its <see cref="RefusedPublish.PublishedOn"/>.
 /// </summary>
 public sealed partial class ChannelPublisher
 {
     private const int MaxStackBytes = 256;
+    private const int AnonymousOffset = sizeof(int);
+    private const int SubjectOffset = AnonymousOffset + 1;
 
     /// <inheritdoc/>
     public ISubjectCapture? Capture { get; set; }
@@ -64,10 +66,11 @@ public sealed partial class ChannelPublisher
             return true;
         }
 
-        var length = sizeof(int) + publishedOn.Length;
+        var length = SubjectOffset + publishedOn.Length;
         var inbox = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
         MemoryMarshal.Write(inbox, notes.Ticket);
-        publishedOn.CopyTo(inbox[sizeof(int)..]);
+        inbox[AnonymousOffset] = Convert.ToByte(notes.IsAnonymous);
+        publishedOn.CopyTo(inbox[SubjectOffset..]);
         return notes.Ticket != RefusalNotes.NoTicket && MarksRuns?.Invoke() == true
             ? TryAddToBatch(sender, message.InRun(notes.TakeMark(this), stackalloc byte[RunMark.Bytes]), inbox)
             : TryAddToBatch(sender, message, inbox);
@@ -109,8 +112,11 @@ public sealed partial class ChannelPublisher
             // A batch with a writer of its own is atomic, so its messages cannot be sent again one by one.
             if (MemoryMarshal.Read<int>(inbox) is not RefusalNotes.NoTicket and var ticket)
             {
-                notes.Add(batch.Acks is not null ? new(ticket, verdict)
-                    : new(ticket, verdict, this, NewRecord.Of(messages.Current).Hold()) { PublishedOn = inbox[sizeof(int)..].ToArray() });
+                notes.Add(batch.Acks is not null ? new(ticket, verdict) : new(ticket, verdict, this, NewRecord.Of(messages.Current).Hold())
+                {
+                    PublishedOn = inbox[SubjectOffset..].ToArray(),
+                    IsAnonymous = inbox[AnonymousOffset] != 0,
+                });
             }
         }
 

@@ -1,3 +1,4 @@
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
@@ -13,6 +14,9 @@ public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, IPublish
 {
     /// <summary>The subject by which its stream has captured it, if the stream stores it under another; otherwise empty.</summary>
     public byte[] PublishedOn { get; init; } = [];
+
+    /// <inheritdoc cref="PublishedMessage.IsAnonymous"/>
+    public bool IsAnonymous { get; init; }
 
     /// <summary>The subject that it was published on. Only for one that has a <see cref="Message"/>.</summary>
     public ReadOnlySpan<byte> Subject => PublishedOn.Length > 0 ? PublishedOn : Message!.Message.Subject;
@@ -34,7 +38,7 @@ public sealed record RefusedPublish(int Ticket, PublishVerdict Verdict, IPublish
     /// <summary>The verdict on a message that only waits for its turn. That is no refusal: it is not counted, and is sent again at once.</summary>
     public static PublishVerdict Unsent => new(Place: 0, PublishRefusal.None);
 
-    /// <summary>Whether a leader has sent a message back since it has not seen the beginning of its run. It then counts as <see cref="Unsent"/>.</summary>
+    /// <summary>Whether a server has sent a message back so that it overtakes no earlier one of its run. It then counts as <see cref="Unsent"/>.</summary>
     public static bool IsOutOfTurn(PublishVerdict verdict) => verdict is { Reason: PublishRefusal.Other, Detail: Refusals.OutOfTurn };
 
     /// <summary>Whether a limit of the channel, its account or its server has refused a message.</summary>
@@ -67,6 +71,9 @@ public sealed class RefusalNotes
 
     /// <summary>The number by which the sender knows the message that it is publishing. On the sender's read loop only.</summary>
     public int Ticket { get; set; } = NoTicket;
+
+    /// <summary>The <see cref="PublishedMessage.IsAnonymous"/> with which a stream has just captured that message. A successor must learn no more.</summary>
+    public bool IsAnonymous { get; set; }
 
     /// <summary>Whether the sender acknowledges that message. One that may wait without an acknowledgement has a negative ticket.</summary>
     public bool IsAcknowledged => Ticket >= 0;
@@ -117,7 +124,7 @@ public sealed class RefusalNotes
         Stop(channel);
         lock (_gate)
         {
-            (_unsent ??= []).Add(new(Ticket, RefusedPublish.Unsent, channel, message) { PublishedOn = publishedOn.ToArray() });
+            (_unsent ??= []).Add(new(Ticket, RefusedPublish.Unsent, channel, message) { PublishedOn = publishedOn.ToArray(), IsAnonymous = IsAnonymous });
         }
     }
 

@@ -49,6 +49,8 @@ public sealed class RemotePublishes
     private static async Task AnswerAsync(
         IRemoteStream stream, StreamingConnection sender, Task<PublishVerdict?> storing, int ticket, HeldRecord message, Task former)
     {
+        // Read before any wait, while it is still that of this message.
+        var isAnonymous = sender.Refusals is { IsAnonymous: true };
         await former;
         if (await storing is { } verdict)
         {
@@ -61,7 +63,7 @@ public sealed class RemotePublishes
                 stream.CountRefused(verdict);
             }
 
-            sender.Refusals?.Add(new(ticket, verdict, stream, message));
+            sender.Refusals?.Add(new(ticket, verdict, stream, message) { IsAnonymous = isAnonymous });
         }
         else
         {

@@ -15,6 +15,9 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     /// <summary>Gateways that have been silent for <see cref="ProducerSilence"/> are forgotten only when more than this many gateways are remembered.</summary>
     private const int MaxSilentProducers = 64;
 
+    /// <summary>An ordinary session of MQTT takes less than this.</summary>
+    private const int SessionBytes = 1024;
+
     /// <summary>No gateway repeats a batch after such a time.</summary>
     private static readonly TimeSpan ProducerSilence = TimeSpan.FromMinutes(10);
 
@@ -103,7 +106,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     {
         null => channel.Stream is { DiscardsNew: true, MaxBytes: > 0 and var max } && Accounting.SizeOf(batch, channelNameBytes: 0) > max,
         ReplicaUnavailability.ServerFull or ReplicaUnavailability.AccountFull =>
-            channel.Room.ExceedsLimit(batch.Bytes.Length) || (channel.Quota?.Quota.MaxBytes is > 0 and var limit && batch.Bytes.Length > limit),
+            FillsWhole(batch, channel.Room.Limit) || FillsWhole(batch, channel.Quota?.Quota.MaxBytes),
         _ => false,
     };
 
@@ -139,6 +142,10 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
 
         _orders.Clear();
     }
+
+    /// <summary>Whether a batch leaves too little of a limit for its sender's session. Other sessions may end, so they do not count.</summary>
+    private static bool FillsWhole(in RecordBatch batch, long? limit) =>
+        limit is > 0 and var bytes && batch.Bytes.Length > bytes - Math.Min(SessionBytes, bytes / 10);
 
     /// <summary>
     /// Whether a batch is the delayed message of a NATS Streaming client, and would never be delivered here. Where acks remove messages it would be lost,

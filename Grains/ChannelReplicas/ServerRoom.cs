@@ -86,6 +86,9 @@ internal sealed class ServerRoom
         /// <summary>Whether the last snapshot did not fit, and the replica has applied nothing since. Any thread.</summary>
         public bool AwaitsRoom => _awaitsRoom;
 
+        /// <summary>This server's limit for the stream's kind of storage; null for none.</summary>
+        public long? Limit => room.Limit(_isInMemory);
+
         /// <summary>Takes the settings of the stream. A channel of NATS Streaming has none, and does not count.</summary>
         public void Follow(StreamSettings stream, ulong bytes)
         {
@@ -158,9 +161,6 @@ internal sealed class ServerRoom
         /// <summary>Whether the stream's servers have room for more bytes in it.</summary>
         public bool Fits(long bytes) => _stream is not { } stream
             || (stream.MaxBytes <= 0 ? HasRoom(bytes) : MakesRoom(stream, bytes) || HasRoom(Math.Min(bytes, stream.MaxBytes - _bytes)));
-
-        /// <summary>Whether so many bytes are more than this server would take if it were empty.</summary>
-        public bool ExceedsLimit(long bytes) => room.Limit(_isInMemory) is > 0 and var limit && bytes > limit;
 
         /// <summary>
         /// Whether a published batch is taken. MQTT must save its sessions without room too, or their messages would never be removed. It must also replace

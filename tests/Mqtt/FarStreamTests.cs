@@ -107,6 +107,25 @@ public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixtu
         Assert.Equal(["waits"], await ReadAsync());
     }
 
+    /// <summary>A server passes messages on in this way when their stream has just left it. A NATS client stands in for the device's server.</summary>
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_server_that_cannot_pass_a_message_on_sends_back_the_rest_of_its_run(bool isSilent)
+    {
+        await CreateAsync("west", new() { NoAck = isSilent });
+        await using var sender = await TestKit.Nats.NatsConnection.ConnectAsync(servers.Regions["east", 0].Port);
+        var acks = sender.Subscribe("$PUBACK.0123456789ABCDEF.*.*");
+        await servers.Regions["west", 0].StopAsync();
+        await servers.Regions["east", 0].WaitForPageAsync("/gatewayz", static page => !Regions.OutboundOf(page).Any());
+        var run = isSilent ? "a" : "b";
+        sender.Publish(_name, "first"u8, $"$PUBACK.0123456789ABCDEF.1.{run}0");
+        sender.Publish(_name, "second"u8, $"$PUBACK.0123456789ABCDEF.2.{run}1");
+        await sender.RoundTripAsync();
+        servers.Regions["west", 0] = await servers.Regions["west", 0].StartAgainAsync();
+        await servers.Regions.JoinedAsync();
+        Assert.Contains("out of reach", (await acks.NextAsync()).Text, StringComparison.Ordinal);
+        Assert.Contains("an earlier message", (await acks.NextAsync()).Text, StringComparison.Ordinal);
+    }
+
     [Theory, InlineData("east", "west"), InlineData("west", "east")]
     public async Task Waiting_messages_follow_their_subject_into_a_full_stream_of_the_other_region(string from, string to)
     {

@@ -210,6 +210,20 @@ public sealed class OwnStreamTests(SharedServer server)
         Assert.Equal("2"u8.ToArray(), (await stream.GetAsync(new() { Seq = 3 })).Message.Data.ToArray());
     }
 
+    /// <summary>The device's own session takes the room that this message lacks.</summary>
+    [Theory, Trait("Stage", "extended")]
+    [InlineData("no_auth_user: a, accounts { A { jetstream { max_file: 100000 }, users: [ { user: a, password: a } ] } }")]
+    [InlineData("jetstream { max_file_store: 100000 }")]
+    public async Task A_message_just_below_a_whole_limit_holds_up_no_other(string limit)
+    {
+        await using var small = new MqttServer { More = limit };
+        await using var nats = await small.ConnectNatsAsync();
+        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig("T", ["t"]));
+        using var device = await ConnectAsync(small.Port, Hello.Lasting(5));
+        Assert.Equal((0x83, 0), (await device.PublishAsync("t", new string('x', 99_800)), await device.PublishAsync("t", "next")));
+        Assert.Equal("next"u8.ToArray(), (await stream.GetAsync(new() { Seq = 1 })).Message.Data.ToArray());
+    }
+
     [Fact, Trait("Stage", "extended")]
     public async Task A_message_and_a_will_expire_while_they_wait_for_room()
     {

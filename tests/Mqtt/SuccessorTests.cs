@@ -79,6 +79,24 @@ public sealed class SuccessorTests(SuccessorTests.Server server) : IClassFixture
         Assert.Equal($"{_name}.1", (await full.GetAsync(new StreamMsgGetRequest { Seq = 2 })).Message.Subject);
     }
 
+    [Theory, InlineData("shared", true), InlineData("unshared", false)]
+    public async Task The_successor_in_another_account_learns_the_user_only_if_the_import_shares_it(string import, bool isNamed)
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        var config = new StreamConfig(_name, [$"{import}.{_name}"]);
+        var full = await nats.CreateJetStreamContext().CreateStreamAsync(config with { Discard = StreamConfigDiscard.New, MaxMsgs = 1 });
+        using var device = await ConnectAsync(server.Port, new Hello(5) { Login = ("guest", "g") });
+        await device.PublishAsync($"{import}/{_name}", "fills it");
+        await device.SendAsync(device.EncodePublish($"{import}/{_name}", "waits", 1, id: 1));
+        await device.PingAsync();
+        await device.PingAsync();
+        await full.DeleteAsync();
+        var next = await nats.CreateJetStreamContext().CreateStreamAsync(config with { Metadata = new Dictionary<string, string> { ["bayou.sender"] = "on" } });
+        Assert.Equal(0, await device.ExpectAckAsync(PubAck, 1));
+        var headers = Encoding.UTF8.GetString(Convert.FromBase64String((await next.GetAsync(new StreamMsgGetRequest { Seq = 1 })).Message.Hdrs!));
+        Assert.Contains(isNamed ? "\"account\":\"AWAY\",\"user\":\"guest\"" : "\"account\":\"AWAY\"}", headers, StringComparison.Ordinal);
+    }
+
     private StreamConfig GiveUpSubjects(INatsJSStream stream) => stream.Info.Config with { Subjects = [_name], SubjectTransform = null };
 
     private async Task<INatsJSStream> CreateFullAsync(NatsClient nats, StreamConfig config)
@@ -97,7 +115,14 @@ public sealed class SuccessorTests(SuccessorTests.Server server) : IClassFixture
             mqtt { listen: "127.0.0.1:{{Port}}" }
             bayou { calls { timeout: "5m" } }
             no_auth_user: home
-            accounts { HOME { jetstream: enabled, users: [ { user: home, password: h } ] } }
+            accounts {
+              HOME { jetstream: enabled, users: [ { user: home, password: h } ], exports: [ { service: "shared.*" }, { service: "unshared.*" } ] }
+              AWAY {
+                jetstream: enabled
+                users: [ { user: guest, password: g } ]
+                imports: [ { service: { account: HOME, subject: "shared.*" }, share: true }, { service: { account: HOME, subject: "unshared.*" } } ]
+              }
+            }
             """;
     }
 }

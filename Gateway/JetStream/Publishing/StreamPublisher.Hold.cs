@@ -42,9 +42,13 @@ internal sealed partial class StreamPublisher : IHeldReceiver
 
     void IHeldReceiver.TakeHere(in PublishedMessage message) => Take(message);
 
-    bool IHeldReceiver.TryPassOn(string cluster, in PublishedMessage message) => Handover!.Value.Send(cluster, message);
+    bool IHeldReceiver.TryPassOn(string cluster, in PublishedMessage message) => TryRefuseOutOfTurn(message) || Handover!.Value.Send(cluster, message);
 
-    void IHeldReceiver.GiveUp(string cluster, in PublishedMessage message) => Refuse(message, ApiErrors.StreamHeld(cluster), isFinal: false);
+    void IHeldReceiver.GiveUp(string cluster, in PublishedMessage message)
+    {
+        BrokenRuns?.Add(message.ReplyTo);
+        Refuse(message, ApiErrors.StreamHeld(cluster), isFinal: false);
+    }
 
     /// <summary>Protocols without an inbox for each ack wait for their connections' counts, and must not confirm a message before it is stored.</summary>
     private async Task CompleteAsync(List<StreamingConnection> waiting, Task stored, long refusalsBefore)

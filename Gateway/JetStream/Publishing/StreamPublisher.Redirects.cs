@@ -2,7 +2,6 @@ using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
-using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.JetStream.Publishing;
@@ -30,7 +29,7 @@ internal sealed partial class StreamPublisher : ISubjectCapture, IStreamSuccesso
 
     RefusedPublish? ISubjectCapture.Redirect(RefusedPublish waiting, IPublisher publisher) =>
         StreamSuccessors.Find(replies, waiting.Subject) is { Length: > 0 } successors
-            ? StreamSuccessors.HandOver(successors, Open().Open(waiting), publisher, ChannelKey.Parse(stream.Channel).Account)
+            ? StreamSuccessors.HandOver(successors, Open().Open(waiting), publisher, waiting.IsAnonymous)
             : waiting;
 
     RefusedPublish? IStreamSuccessor.TakeOver(in PublishedMessage message)

@@ -42,6 +42,9 @@ internal sealed partial class StreamPublisher(
     /// <summary>Null unless the stream is an outbox.</summary>
     public OutboxRetirement? Retirement { get; init; }
 
+    /// <summary>Null outside a super-cluster.</summary>
+    public BrokenRuns? BrokenRuns { get; init; }
+
     public PubAck Ack { get; } = new(stream.Name, domain);
 
     /// <summary>Applies the stream's new settings in place, because a new publisher could overtake the messages that this one still holds.</summary>
@@ -212,7 +215,9 @@ internal sealed partial class StreamPublisher(
     /// <summary>A sender that acknowledges a message by itself keeps it too, since it has to learn whether the new home stores it.</summary>
     private void TakeOrHold(in PublishedMessage message)
     {
-        if (_held is not { } held || ConnectionOf(message)?.Refusals is { IsAcknowledged: true } || !held.TryTake(message, this, ConnectionOf(message)))
+        var notes = ConnectionOf(message)?.Refusals;
+        notes?.IsAnonymous = message.IsAnonymous;
+        if (_held is not { } held || notes is { IsAcknowledged: true } || !held.TryTake(message, this, ConnectionOf(message)))
         {
             Take(message);
         }
@@ -220,6 +225,11 @@ internal sealed partial class StreamPublisher(
 
     private void Take(in PublishedMessage message)
     {
+        if (TryRefuseOutOfTurn(message))
+        {
+            return;
+        }
+
         var rules = _rules;
         var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
         if (!message.Headers.IsEmpty && SenderHeader.Remove(message.Headers) is var own && own.Length < message.Headers.Length)
@@ -257,9 +267,21 @@ internal sealed partial class StreamPublisher(
             ? TryStoreFromAfar(message, stored, run)
             : TryStore(ConnectionOf(message), stored, rules.Config.NoAck ? [] : message.ReplyTo, message.Subject)))
         {
+            BrokenRuns?.Add(message.ReplyTo);
             Reply(message.ReplyTo, Ack.Refuse(ApiErrors.InsufficientResources));
             TellUnheard(message, PublishBacklog.IsFull);
         }
+    }
+
+    private bool TryRefuseOutOfTurn(in PublishedMessage message)
+    {
+        if (BrokenRuns?.Contains(message.ReplyTo) != true)
+        {
+            return false;
+        }
+
+        Reply(message.ReplyTo, Ack.Refuse(BrokenRuns.OutOfTurn));
+        return true;
     }
 
     private bool TakesRunMarks() => isKnownToAll(FormatLevels.RunMarks);

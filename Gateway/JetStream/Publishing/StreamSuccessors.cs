@@ -19,14 +19,14 @@ internal static class StreamSuccessors
     public static IStreamSuccessor[] Find(InternalPublishers account, ReadOnlySpan<byte> subject) =>
         [.. account.FindSubscribers(subject).OfType<IStreamSuccessor>().Where(static one => one is not StreamPublisher { IsOutbox: true })];
 
-    public static RefusedPublish? HandOver(IStreamSuccessor[] successors, PublishedMessage message, IPublisher publisher, string account)
+    public static RefusedPublish? HandOver(IStreamSuccessor[] successors, PublishedMessage message, IPublisher publisher, bool isAnonymous)
     {
-        message = message with { Publisher = publisher, IsAnonymous = publisher.Details?.Account != account, Headers = SenderHeader.Remove(message.Headers) };
+        message = message with { Publisher = publisher, IsAnonymous = isAnonymous, Headers = SenderHeader.Remove(message.Headers) };
         foreach (var successor in successors)
         {
             if (successor.TakeOver(message) is { } taken)
             {
-                return taken;
+                return taken with { IsAnonymous = isAnonymous };
             }
         }
 

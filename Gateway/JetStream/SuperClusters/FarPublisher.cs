@@ -3,7 +3,6 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Publishing;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
-using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Records;
 
@@ -44,7 +43,7 @@ internal sealed class FarPublisher(PublishRoutes routes, string key, SubjectRout
 
     public RefusedPublish? Redirect(RefusedPublish waiting, IPublisher publisher) =>
         StreamSuccessors.Find(_publishers, waiting.Subject) is { Length: > 0 } successors
-            ? StreamSuccessors.HandOver(successors, MessageOf(waiting.Message!), publisher, ChannelKey.Parse(key).Account)
+            ? StreamSuccessors.HandOver(successors, MessageOf(waiting.Message!), publisher, waiting.IsAnonymous)
             : waiting;
 
     internal static PublishedMessage MessageOf(HeldRecord held) =>

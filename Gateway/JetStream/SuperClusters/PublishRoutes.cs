@@ -26,6 +26,9 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
     /// <summary>Asks leaves for the acks of a stream's consumers, until the result is disposed of. Set before the directory is followed.</summary>
     public Func<ChannelKey, IDisposable?> ExpectAcks { get; set; } = static _ => null;
 
+    /// <summary>Those of all streams, since a stream may leave this cluster in the middle of a run.</summary>
+    public BrokenRuns BrokenRuns { get; } = new(time);
+
     /// <summary>The entry of a stream that this cluster does not serve; null for one that it serves, or that does not exist.</summary>
     public DirectoryEntry? Find(string key) => _routes.GetValueOrDefault(key)?.Entry;
 
@@ -131,19 +134,27 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
     private void Send(Route route, in PublishedMessage message, byte[]? address)
     {
         var entry = route.Entry;
-        if (address is null || !(TrySend(route, message, address) || IsTakenByInterest(route, message)))
+        if (BrokenRuns.Contains(message.ReplyTo))
         {
+            Refuse(route, message, BrokenRuns.OutOfTurn);
+        }
+        else if (address is null || !(TrySend(route, message, address) || IsTakenByInterest(route, message)))
+        {
+            BrokenRuns.Add(message.ReplyTo);
             (message.Publisher is { } sender && !message.IsCaptured ? StreamingConnection.Of(sender) : null)?.NoteRefusal();
-            if (entry.NoAck || message.ReplyTo.IsEmpty)
+            if ((entry.NoAck && !FarInbox.IsOne(message.ReplyTo)) || message.ReplyTo.IsEmpty)
             {
                 CountRefused(entry.Key, $"its cluster {entry.Home} is out of reach");
             }
             else
             {
-                route.Replies.Send(message.ReplyTo, replyTo: [], new PubAck(entry.Name, domain).Refuse(ApiErrors.HomeNotAvail(entry.Home)));
+                Refuse(route, message, ApiErrors.HomeNotAvail(entry.Home));
             }
         }
     }
+
+    private void Refuse(Route route, in PublishedMessage message, ApiError error) =>
+        route.Replies.Send(message.ReplyTo, replyTo: [], new PubAck(route.Entry.Name, domain).Refuse(error));
 
     /// <summary>Whether the home has another domain by now, and gets a publish by its interest. It answers itself then.</summary>
     private bool IsTakenByInterest(Route route, in PublishedMessage message)
@@ -230,6 +241,7 @@ internal sealed class PublishRoutes(AccountTable accounts, HomeCalls calls, Publ
 
             if (routes.FindWaiting(route, message) is { } sender)
             {
+                sender.Refusals!.IsAnonymous = message.IsAnonymous;
                 sender.OnPublishIssued(cost: 0);
                 route.Far.TryAdd(sender, FarPublisher.RecordOf(message), ackInbox: []);
                 return;

@@ -19,6 +19,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Bayou.TestKit;
 using Bayou.Unit.Gateway.Routing;
@@ -35,6 +36,8 @@ namespace Bayou.Unit.Gateway.Channels;
 internal sealed class InProcessGateway : IAsyncDisposable
 {
     private readonly ServiceProvider _services;
+    private readonly ChannelClient _channels;
+    private readonly InternalPublishers _replies;
 
     /// <param name="cluster">Answers the API's calls in place of <see cref="Streams"/>.</param>
     /// <param name="requestTimeout">Null for the default.</param>
@@ -50,6 +53,7 @@ internal sealed class InProcessGateway : IAsyncDisposable
         var router = _services.GetRequiredService<SubjectRouter>();
         var channels = ChannelPublisherTests.ClientOf(Channel);
         var replies = new InternalPublishers(router);
+        (_channels, _replies) = (channels, replies);
         router.Subscribe("s"u8, Listen(new StreamSettings { Name = "S", Channel = "*S" }));
 
         var service = new StreamingService(router, new StreamingOptions(), TimeProvider.System);
@@ -64,8 +68,8 @@ internal sealed class InProcessGateway : IAsyncDisposable
         Streams = (SlowStreams)grains;
         var accounts = _services.GetRequiredService<AccountTable>();
         Catalog = new StreamCatalog(
-            accounts, cluster ?? grains, Listen, InterestScope.OwnClients, new ClientGate(default, TimeProvider.System), new FakeTimeProvider(),
-            NullLogger.Instance);
+            accounts, cluster ?? grains, stream => Listen(stream), InterestScope.OwnClients, new ClientGate(default, TimeProvider.System),
+            new FakeTimeProvider(), NullLogger.Instance);
         Api = new JetStreamApi(
             accounts.Global, Catalog, new GatewayOptions(), _services.GetRequiredService<ServerIdentity>(), cluster ?? grains, channels,
             new StoredMessages(RecordEncryption.None), new ApiCounts(), _services.GetRequiredService<CurrentSettings>(), TimeProvider.System,
@@ -75,13 +79,6 @@ internal sealed class InProcessGateway : IAsyncDisposable
             Ready = waitsForCatalog ? Catalog.Known : Task.CompletedTask,
         };
         Api.Offer(service, InterestScope.OwnClients);
-
-        StreamPublisher Listen(StreamSettings stream) => new(
-            stream, domain: null,
-            acks => new ChannelPublisher(
-                new ChannelName(stream.Channel), channels, Backlog, replies, acks, static _ => { }, NullLogger.Instance, RecordEncryption.None),
-            level => level <= KnownLevel, Backlog, replies, new BatchQuota(new BatchLimits(), TimeProvider.System),
-            new Advisories(replies, "$G", domain: null, TimeProvider.System));
     }
 
     public JetStreamApi Api { get; }
@@ -105,6 +102,18 @@ internal sealed class InProcessGateway : IAsyncDisposable
     public Account Account => _services.GetRequiredService<AccountTable>().Global;
 
     public SubjectRouter Router => _services.GetRequiredService<SubjectRouter>();
+
+    /// <summary>The receiver of a stream's publishes. Only a server of a super-cluster has the last two arguments.</summary>
+    public StreamPublisher Listen(StreamSettings stream, BrokenRuns? runs = null, (HoldQuota, PublishSender)? handover = null) => new(
+        stream, domain: null,
+        acks => new ChannelPublisher(
+            new ChannelName(stream.Channel), _channels, Backlog, _replies, acks, static _ => { }, NullLogger.Instance, RecordEncryption.None),
+        level => level <= KnownLevel, Backlog, _replies, new BatchQuota(new BatchLimits(), TimeProvider.System),
+        new Advisories(_replies, "$G", domain: null, TimeProvider.System))
+    {
+        BrokenRuns = runs,
+        Handover = handover,
+    };
 
     public InProcessClient Connect() => _services.GetRequiredService<InProcessClients>().Connect();
 

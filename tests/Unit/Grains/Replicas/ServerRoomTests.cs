@@ -396,7 +396,7 @@ public sealed class ServerRoomTests
         Assert.True(await IsStoredAsync(cluster, Log, "a", 10));
     }
 
-    [Theory, InlineData(900, false), InlineData(1100, true)]
+    [Theory, InlineData(800, false), InlineData(950, true), InlineData(1100, true)]
     public async Task Refusal_SaysWhetherTheMessageIsBeyondTheWholeLimit_AlsoToAnotherServer(int bytes, bool neverFits)
     {
         await using var cluster = await StartAsync("S", static stream => stream);
