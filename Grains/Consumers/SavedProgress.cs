@@ -124,6 +124,12 @@ internal static class SavedProgress
             }
         }
 
+        // Without this, the pending messages would count as the last deliveries.
+        if (progress.Pending.Count > 0 && progress.AckedDeliveries + (ulong)progress.Pending.Count < progress.Deliveries)
+        {
+            record.Activity = new ConsumerActivity { FloorDeliveries = progress.AckedDeliveries };
+        }
+
         return record;
     }
 

@@ -73,7 +73,7 @@ public sealed partial class ImportWriter
                 var record = consumer.Progress is null
                     ? Begin(consumer.Settings, machine, _store.OpenLog(group))
                     : SavedProgress.Convert(consumer.Progress, consumer.Settings, machine.LastSequence, machine.Holds, countsGivenUp, now);
-                if (record.Failed.Any(static failed => failed.Wait is not null))
+                if (record.Activity is not null || record.Failed.Any(static failed => failed.Wait is not null))
                 {
                     Raise(FormatLevels.ConsumerTimes);
                     SavedProgress.MarkTimes(record, isSaved: true);

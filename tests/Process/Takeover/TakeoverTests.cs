@@ -42,6 +42,29 @@ public sealed class TakeoverTests
 
     [Fact]
     [Trait("Stage", "extended")]
+    public async Task Ack_floor_stays_before_a_delivery_that_later_acks_have_passed()
+    {
+        using var site = new Site();
+        await using (var nats = await FillAsync(site, count: 5))
+        {
+            await using var worker = await NatsConnection.ConnectAsync(site.Port);
+            await worker.CreateConsumerAsync("ORDERS", "billing", ""","ack_policy":"explicit" """);
+            foreach (var delivery in (await worker.PullAsync("ORDERS", "billing", 5)).Where(static (_, place) => place != 1))
+            {
+                await worker.AnswerAsync(delivery, "+ACK");
+            }
+
+            await nats.StopAsync();
+        }
+
+        await using var bayou = await site.StartBayouAsync();
+        await using var client = await NatsConnection.ConnectAsync(site.Port);
+        var floor = (await client.AskJetStreamAsync("CONSUMER.INFO.ORDERS.billing")).GetProperty("ack_floor");
+        Assert.Equal((1, 1), (floor.Number("consumer_seq"), floor.Number("stream_seq")));
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
     public async Task Any_port_in_use_stops_a_start_before_its_takeover()
     {
         using var site = new Site();
