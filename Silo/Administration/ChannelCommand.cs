@@ -41,6 +41,7 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
     private Command List()
     {
         var command = new Command("list", "List channels with messages, sizes, subscriptions and lag") { _pattern, _offset, _limit };
+        command.Aliases.Add("ls");
         command.SetAction((parse, cancellation) =>
         {
             // Streams have a list of their own; scripts still find them here.
@@ -105,7 +106,7 @@ internal sealed class ChannelCommand(AdminConsole console, MessagingConsole mess
     }
 
     private Command Delete() => console.Delete(
-        new Command("delete", "Delete a channel with its messages and durables") { _channel, _force },
+        new Command("delete", "Delete a channel with its messages and durables") { Aliases = { "rm" }, Arguments = { _channel }, Options = { _force } },
         Operations.DeleteChannel,
         parse => new() { Channel = ChannelOf(parse), Force = parse.GetValue(_force) });
 

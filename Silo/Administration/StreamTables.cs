@@ -157,7 +157,7 @@ internal static class StreamTables
         return table;
     }
 
-    /// <summary>The fields of a configuration that are set, under JetStream's names.</summary>
+    /// <summary>The fields of a configuration that are set, under JetStream's names, and Bayou's own keys in its metadata.</summary>
     private static TextTable Settings(JsonElement info)
     {
         var table = new TextTable("SETTING", "VALUE");
@@ -168,6 +168,14 @@ internal static class StreamTables
             table.Add(field.Name, Durations.Contains(field.Name)
                 ? GoFormat.Duration(TimeSpan.FromTicks(field.Value.GetInt64() / TimeSpan.NanosecondsPerTick))
                 : Cell(field.Value));
+        }
+
+        if (info.GetProperty("config").TryGetProperty("metadata", out var metadata))
+        {
+            foreach (var key in metadata.EnumerateObject().Where(static key => key.Name.StartsWith("bayou.", StringComparison.Ordinal)))
+            {
+                table.Add(PayloadText.Escape(key.Name), Cell(key.Value));
+            }
         }
 
         return table;

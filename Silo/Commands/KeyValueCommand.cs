@@ -40,10 +40,12 @@ internal sealed class KeyValueCommand
     public Command Create() => new(Name, "Key-value buckets: list, read, change and watch them")
     {
         Extend(new Command("add", "Create a bucket") { _bucket, _history, _maxAge }, AddAsync),
-        Extend(new Command("list", "List all buckets, or the keys of one") { _listed }, ListAsync),
+        Extend(new Command("list", "List all buckets, or the keys of one") { Aliases = { "ls" }, Arguments = { _listed } }, ListAsync),
         Extend(new Command("get", "Write the value of a key to standard output") { _bucket, _key }, GetAsync),
         Extend(new Command("put", "Store a value") { _bucket, _key, _value }, PutAsync),
-        Extend(new Command("delete", "Delete a key; its history stays") { _bucket, _key, _console.Yes }, DeleteAsync),
+        Extend(
+            new Command("delete", "Delete a key; its history stays") { Aliases = { "rm", "del" }, Arguments = { _bucket, _key }, Options = { _console.Yes } },
+            DeleteAsync),
         Extend(new Command("history", "Show earlier values of a key") { _bucket, _key }, ShowHistoryAsync),
         Extend(new Command("watch", "Show all values, then every change") { _bucket, _keys }, WatchAsync, isEndless: true),
     };

@@ -24,10 +24,10 @@ internal sealed class ObjectCommand
     public Command Create() => new(Name, "Object stores: list, put and get files")
     {
         Extend(new Command("add", "Create an object store") { _store }, AddAsync),
-        Extend(new Command("list", "List the objects of a store") { _store }, ListAsync),
+        Extend(new Command("list", "List the objects of a store") { Aliases = { "ls" }, Arguments = { _store } }, ListAsync),
         Extend(new Command("put", "Store a file") { _store, _file, _givenName }, PutAsync),
         Extend(new Command("get", "Get an object and check its digest") { _store, _object, _output }, GetAsync),
-        Extend(new Command("delete", "Delete an object") { _store, _object, _console.Yes }, DeleteAsync),
+        Extend(new Command("delete", "Delete an object") { Aliases = { "rm" }, Arguments = { _store, _object }, Options = { _console.Yes } }, DeleteAsync),
         Extend(new Command("watch", "Show all objects, then every change") { _store }, WatchAsync, isEndless: true),
     };
 

@@ -1,0 +1,26 @@
+using Bayou.TestKit;
+using Xunit;
+
+namespace Bayou.ProcessTests.Administration;
+
+/// <summary>A deletion on a real terminal, at which "n" is typed.</summary>
+public sealed class TerminalTests
+{
+    /// <summary>An interactive shell makes a job of each command. Under <c>ssh -t</c> or <c>docker exec -t</c> it is alone on its terminal.</summary>
+    [Theory, Trait("Stage", "extended")]
+    [InlineData("set -m; COMMAND; true", true)]
+    [InlineData("COMMAND; true", false)]
+    [InlineData("exec COMMAND", false)]
+    public async Task Only_a_command_of_an_interactive_shell_asks(string line, bool asks)
+    {
+        Assert.SkipUnless(OperatingSystem.IsLinux() && Programs.Have("script"), "script of util-linux is not installed.");
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await server.AdministerAsync("stream add T");
+        line = line.Replace("COMMAND", $"'{ServerProgram.Path}' stream rm T -s {server.Monitoring}", StringComparison.Ordinal);
+
+        var (_, said) = await Programs.TryAsync(["sh", "-c", "echo n | SHELL=/bin/sh script -qc \"$0\" /dev/null", line]);
+
+        Assert.Equal((asks, !asks), (said.Contains("[y/N]", StringComparison.Ordinal), said.Contains("Stream T is deleted", StringComparison.Ordinal)));
+    }
+}
