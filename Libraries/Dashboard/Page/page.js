@@ -17,7 +17,6 @@ import { show, showBelow, showFacts } from "./table.js";
 import { moment, number, path, plain, size } from "./text.js";
 
 const $ = id => document.getElementById(id);
-const samples = 720;
 
 // With many streams a refresh costs the servers more, and a look at all replicas most.
 // A user of JetStream alone is not told of channels.
@@ -74,7 +73,8 @@ function entry({ problem, advice, servers, page }) {
   const item = document.createElement("li");
   const textContent = plain(`${servers ? `on ${servers.join(", ")}: ` : ""}${problem}`);
   item.append(Object.assign(document.createElement(page ? "a" : "span"), { textContent }, page && { href: path(...page) }));
-  if (advice) item.append(" ", Object.assign(document.createElement("span"), { className: "advice", textContent: plain(`To do: ${advice}`) }));
+  const step = page ? advice?.replace(/"bayou consumer (show|dead-letters) .*"/, "the linked page") : advice;
+  if (step) item.append(" ", Object.assign(document.createElement("span"), { className: "advice", textContent: plain(`To do: ${step}`) }));
   return item;
 }
 
@@ -112,7 +112,7 @@ async function refresh() {
   await Promise.all([
     state.then(answer => alarm(answer, noun())),
     attempt(read("/bayou/summary")).then(answer => { summary = answer; showTotals(); }),
-    $("figures").offsetParent && attempt(read("/page/rates").then(rates => draw($("rate"), rates, samples))),
+    $("figures").offsetParent && attempt(read("/page/rates").then(rates => draw($("rate"), rates))),
     view.load?.(state).then(showIt => turn === turns && showIt(), failure => turn === turns && showFailure(failure)),
   ]);
   if (turn !== turns) return;

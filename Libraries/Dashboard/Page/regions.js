@@ -1,4 +1,4 @@
-// The clusters of a super-cluster with this server's lines to them, and the home of each stream.
+// The clusters of a super-cluster with this server's connections to them, and the home of each stream.
 
 import * as list from "./list.js";
 import { read } from "./server.js";
@@ -7,7 +7,7 @@ import { number, path, plain, size } from "./text.js";
 
 const $ = id => document.getElementById(id);
 
-const heads = ["Region", "State", "Line to", "#Round trip", "#Lines from it", "#Pending bytes", "#Sent", "#Received", "#Dropped", "#Streams"];
+const heads = ["Region", "State", "Connected to", "#Round trip", "#Connections from it", "#Pending bytes", "#Sent", "#Received", "#Dropped", "#Streams"];
 
 const own = page => [page.name, "this region", ...heads.slice(2, -1).map(() => ""), page.streams];
 

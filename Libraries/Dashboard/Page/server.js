@@ -25,7 +25,7 @@ export async function post(path, body) {
 }
 
 /** Shows a dialog. Gives the text of its field where it has one, true for a yes, and null for a no. */
-export function ask(question, effect, { warnings = [], confirm = "", field = "", label = "Name", value = "", isError = false } = {}) {
+export function ask(question, effect, { warnings = [], confirm = "", close = "Close", field = "", label = "Name", value = "", isError = false } = {}) {
   $("question").textContent = plain(question);
   $("effect").textContent = plain(effect);
   $("effect").className = isError ? "trouble" : "";
@@ -36,7 +36,7 @@ export function ask(question, effect, { warnings = [], confirm = "", field = "",
     box.firstElementChild.textContent = id === field ? label : "";
     $(id).value = id === field ? value : "";
   }
-  $("cancel").textContent = confirm ? "Cancel" : "Close";
+  $("cancel").textContent = confirm ? "Cancel" : close;
   $("confirm").textContent = confirm;
   $("confirm").hidden = confirm === "";
   $("dialog").returnValue = "no";
@@ -50,8 +50,11 @@ export function ask(question, effect, { warnings = [], confirm = "", field = "",
     "close", () => resolve($("dialog").returnValue === "yes" ? field ? $(field).value : true : null), { once: true }));
 }
 
-/** Says what would happen, and has it happen once that is confirmed; gives the answer if it did. With canForce, something in use can be had by force. */
-export async function act(verb, what, path, body, canForce = false, warnings = []) {
+/**
+ * Says what would happen, and has it happen once that is confirmed; gives the answer if it did. With canForce, something in use can be had by force.
+ * `close` names the button of a dialog that reports that nothing has happened.
+ */
+export async function act(verb, what, path, body, canForce = false, warnings = [], close = "Close") {
   const question = `${verb} ${what}?`;
   let plan = await post(path, { ...body, dry_run: true });
   if (plan.error && canForce && plan.allowed?.includes("force")) {
@@ -60,12 +63,12 @@ export async function act(verb, what, path, body, canForce = false, warnings = [
     plan = await post(path, { ...body, dry_run: true });
   }
   if (plan.error || !plan.changed) {
-    await ask(question, plan.message ?? [plan.error, ...(plan.allowed ?? [])].join(" "), { isError: Boolean(plan.error) });
+    await ask(question, plan.message ?? [plan.error, ...(plan.allowed ?? [])].join(" "), { isError: Boolean(plan.error), close });
     return false;
   }
   if (!await ask(question, plan.message, { warnings: [...plan.warnings ?? [], ...warnings], confirm: verb })) return false;
   const done = await post(path, body);
-  if (done.error) await ask(`Failed: ${verb} ${what}`, done.error, { isError: true });
+  if (done.error) await ask(`Failed: ${verb} ${what}`, done.error, { isError: true, close });
   dispatchEvent(new Event("changed"));
   return !done.error && done;
 }

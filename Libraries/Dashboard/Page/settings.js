@@ -16,6 +16,7 @@ export const ofStream = [
   { name: "max_msgs", label: "Most messages (max_msgs)", none: -1 },
   { name: "max_msgs_per_subject", label: "Most messages of a subject", none: -1 },
   { name: "max_bytes", label: "Total size (max_bytes)", none: -1, units: sizes },
+  { name: "max_msg_size", label: "Largest message (max_msg_size)", none: -1, units: sizes },
   { name: "max_age", label: "Greatest age", none: 0, units: times },
 ];
 
@@ -81,7 +82,8 @@ export async function edit(what, action, body, config, fields) {
     try {
       const wanted = JSON.parse(text);
       const names = Object.keys({ ...config, ...wanted }).filter(name => JSON.stringify(config[name]) !== JSON.stringify(wanted[name]));
-      if (await act("Change", what, action, { ...body, config: Object.fromEntries(names.map(name => [name, wanted[name] ?? null])) })) return;
+      const changes = Object.fromEntries(names.map(name => [name, wanted[name] ?? null]));
+      if (await act("Change", what, action, { ...body, config: changes }, false, [], "Back")) return;
     } catch (failure) {
       hint = `This is no JSON: ${failure.message}`;
     }

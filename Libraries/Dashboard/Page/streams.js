@@ -10,7 +10,6 @@ import { show, showBelow, showFacts } from "./table.js";
 import { duration, moment, number, path, plain, size } from "./text.js";
 
 const $ = id => document.getElementById(id);
-const samples = 360;
 
 const known = (value, cell = value => value) => value === undefined ? { trouble: "no answer" } : cell(value);
 const span = nanoseconds => nanoseconds % 1e9 === 0 ? duration(nanoseconds / 1e9) : `${nanoseconds / 1e6} ms`;
@@ -164,8 +163,8 @@ export const stream = name => ({
         ["Replicas", replicasOf(cluster)],
       ]);
       $("history").hidden = false;
-      draw($("stream-rate"), page.rates, samples);
-      draw($("stream-lag"), page.lags, samples);
+      draw($("stream-rate"), page.rates);
+      draw($("stream-lag"), page.lags);
       showConsumers();
     };
   },

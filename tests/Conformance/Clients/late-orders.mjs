@@ -58,6 +58,13 @@ const link = name => page.getByRole("link", { name, exact: true });
 const button = name => page.getByRole("button", { name, exact: true });
 const first = text => page.locator("#table tbody tr:first-child", { hasText: text }).waitFor();
 
+/** In the browser: the number of lines that the text of an element takes. */
+function lineCount(element) {
+  const range = document.createRange();
+  range.selectNodeContents(element);
+  return range.getClientRects().length;
+}
+
 await page.goto(address);
 await page.getByText(`1 to 50 of ${(count + 2).toLocaleString("en")}.`).waitFor();
 await look("streams");
@@ -91,6 +98,7 @@ await row(`invoices ${markup}`).getByText("nats.js").waitFor();
 await page.locator("#oldest").getByText(JSON.stringify({ price: markup })).waitFor();
 await page.locator("#oldest").getByText(`Shop: north ${markup}`).waitFor();
 await look("consumer");
+assert.ok(await page.locator('#oldest td[data-head="Stored"]').evaluate(lineCount) <= 2, "A time is broken only between date and hour");
 
 // The worker gives the message up, and is mended. The dead letter goes back to its subject, in spite of its message id.
 failing.term();
@@ -124,7 +132,11 @@ await page.keyboard.press("Enter");
 await first("orders.paid");
 
 await page.goto(`${address}#streams/ORDERS`);
+await page.locator("#stream-rate .scale").getByText(/^[1-9] minutes? ago$/).waitFor();
 await press(button("Settings…"));
+await page.getByLabel("Largest message (max_msg_size)", { exact: true }).waitFor();
+await press(dialogButton("Next"));
+await press(dialogButton("Back"));
 assert.ok(await page.getByLabel("Configuration").evaluate(box => box.scrollTop === 0), "Settings open at their top");
 await type("Configuration, in bytes and nanoseconds", JSON.stringify({ ...JSON.parse(await page.getByLabel("Configuration").inputValue()), max_msgs: 1000 }));
 await press(dialogButton("Next"));
