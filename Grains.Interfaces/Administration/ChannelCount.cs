@@ -99,6 +99,9 @@ public sealed record ReaderCount
     /// <summary>For how long the key that is blocked longest has waited for one message. Older servers leave it out.</summary>
     [Id(16)] public TimeSpan BlockedFor { get; init; }
 
+    /// <summary>Messages that it has given up without a stream for dead letters, as far as it remembers them. Older servers leave it out.</summary>
+    [Id(17)] public ulong Abandoned { get; init; }
+
     /// <summary>Whether given-up messages are not settled, or a key has waited for <see cref="BlockTime"/>.</summary>
     public bool IsStuck => GivenUp > 0 || BlockedFor >= BlockTime;
 

@@ -32,6 +32,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     private readonly StateForecast _forecast;
     private readonly Listeners _ends = new();
     private readonly SetAsideLimit _announcements = new();
+    private volatile Tuple<StreamEvent, long>? _lastSetAside;
     private readonly int _nameBytes;
     private ChannelStateMachine _machine;
     private LeaderTail? _tail;
@@ -226,8 +227,18 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     }
 
     /// <summary>Counts an event, and has it logged and announced. Any thread.</summary>
-    internal void Report(StreamEvent what) =>
+    internal void Report(StreamEvent what)
+    {
+        if (what.Kind == StreamEventKind.SetAside)
+        {
+            _lastSetAside = Tuple.Create(what, _services.Now);
+        }
+
         Events?.Add(what, isAnnounced: what.Kind != StreamEventKind.SetAside || _announcements.TryTake(new TimeSpan(_services.Now)));
+    }
+
+    /// <summary>The last message that this replica has set aside, if that was within a time. Any thread.</summary>
+    internal StreamEvent? FindSetAside(TimeSpan within) => _lastSetAside is var (what, time) && _services.Now - time < within.Ticks ? what : null;
 
     /// <summary>As the leader: stamps a batch with the next sequences and the given time, and adds the entries that make room for it.</summary>
     internal void Prepare(Memory<byte> bytes, ulong term, long time, List<ReadOnlyMemory<byte>> commands, bool isOwn = false)

@@ -227,7 +227,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
             .AddTo(channel.Encryption.OpenHeaders(original.Headers), id);
         if (target.MaxMessageBytes > 0 && headers.Length + original.Payload.Length > target.MaxMessageBytes)
         {
-            return "the message exceeds its max_msg_size";
+            return $"the letter has {headers.Length + original.Payload.Length} bytes with its headers, more than max_msg_size";
         }
 
         var fault = NewRecord.Check(

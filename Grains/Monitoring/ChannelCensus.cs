@@ -150,6 +150,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
             Lag = channel.CountBetween(Math.Max(reader.LastSent, machine.FirstSequence - 1), machine.LastSequence) + CountHeld(reader),
             Pending = reader.Pending.Count - Math.Min(reader.Pending.Count, CountHeld(reader) + givenUp),
             GivenUp = owed,
+            Abandoned = givenUp - owed,
             DeadLetters = reader.Consumer switch
             {
                 null when options is { ChannelPolicies.Count: > 0 } => ChannelPolicyResolver.Resolve(options, channel.Name.Value).DeadLetters?.Value,

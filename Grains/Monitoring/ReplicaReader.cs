@@ -15,6 +15,9 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
     private const string MakeRoom = "raise that limit, or purge a large stream or lower its limits";
     private const string MakeRoomInStream = "raise that limit in its settings or remove messages; if it is a work queue, start its workers";
 
+    /// <summary>The alert for such messages has the same time.</summary>
+    private static readonly TimeSpan SetAsideMemory = TimeSpan.FromMinutes(10);
+
     /// <summary>The disk costs a look at the length of each file.</summary>
     public async Task<ServerFacts> DescribeServerAsync(bool withDisk) => await ReadFactsAsync(withDisk) with
     {
@@ -25,6 +28,7 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
             .. FindRefusals(static publishes => publishes.FoundAccountFull, "an account is at its limit", MakeRoom),
             .. FindRefusals(static publishes => publishes.FoundStreamFull(PublishRefusal.TooManyMessages), "max_msgs is reached", MakeRoomInStream),
             .. FindRefusals(static publishes => publishes.FoundStreamFull(PublishRefusal.TooManyBytes), "max_bytes is reached", MakeRoomInStream),
+            .. FindSetAside(),
         ],
     };
 
@@ -58,6 +62,27 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
             new($"{which} refused publishes in the last minute, since {cause}", advice)
             {
                 Stream = StreamChannels.FindStream(first.Value),
+            },
+        ];
+    }
+
+    private ServerTrouble[] FindSetAside()
+    {
+        var found = host.Channels.Select(static channel => (channel.Name, Last: channel.FindSetAside(SetAsideMemory))).Where(static one => one.Last is not null)
+            .OrderBy(static one => one.Name.Value, StringComparer.Ordinal).ToList();
+        if (found is not [(var name, { } last), ..])
+        {
+            return [];
+        }
+
+        var which = name.Described + (found.Count > 1 ? $" and {found.Count - 1} more have" : " has");
+        return
+        [
+            new(
+                $"{which} set aside messages in the last ten minutes, such as message {last.Sequence} of {last.Origin ?? last.Stream}: {last.Reason}",
+                "remove that cause, and publish the messages again that the log of this server names")
+            {
+                Stream = StreamChannels.FindStream(name.Value),
             },
         ];
     }

@@ -53,14 +53,14 @@ groups:
         expr: bayou_gateway_leaves_stalled > 0
         for: 10m
         annotations:
-          summary: The hub does not store the next message of an outbox.
-          description: Check that the hub has a stream with room for the subject, and permits it.
+          summary: An outbox does not get its messages to the hub.
+          description: Do what "bayou cluster status" at the leaf says of it.
       - alert: BayouRegionLost
         expr: bayou_gateway_clusters_connected == 0
         for: 1m
         annotations:
           summary: Another region is out of reach.
-          description: Check that its servers run, and that their gateway ports can be reached. /gatewayz has the reason.
+          description: Check that its servers run, and that the port of their "gateway" block can be reached. /gatewayz has the reason.
       - alert: BayouBackupOld
         expr: bayou_backup_age_seconds > 7200
         for: 10m
@@ -78,6 +78,11 @@ groups:
         annotations:
           summary: Publishes are not stored.
           description: Read the reason in the log of this server. If it names a limit, raise that or purge the stream.
+      - alert: BayouMessagesSetAside
+        expr: increase(bayou_streaming_messages_skipped_total[10m]) > 0
+        annotations:
+          summary: A mirror, source, schedule or republish has passed over messages.
+          description: The log of this server names them and the cause. Remove the cause, and publish them again.
       - alert: BayouSlowDisk
         expr: histogram_quantile(0.99, rate(bayou_storage_journal_sync_duration_seconds_bucket[5m])) > 0.1
         for: 10m

@@ -40,7 +40,8 @@ internal sealed class ClusterEndpoints(
             Troubles =
             [
                 .. Troubles.OfCluster(cluster, census), .. Troubles.OfServers(cluster, census), .. Troubles.OfRegions(jetStream?.ListHomes() ?? []),
-                .. Troubles.OfReaders(census), .. Troubles.OfMissingLetterStreams(census), .. Troubles.OfLetters(census, oldest),
+                .. Troubles.OfReaders(census), .. Troubles.OfAbandonedJobs(census),
+                .. Troubles.OfMissingLetterStreams(census), .. Troubles.OfLetters(census, oldest),
                 .. Troubles.OfBackups(cluster, settings.Options.MaxBackupAge, time.GetUtcNow()),
             ],
             BackedUpAt = cluster.BackedUpAt,

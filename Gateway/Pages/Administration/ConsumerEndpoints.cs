@@ -29,7 +29,7 @@ internal sealed class ConsumerEndpoints(
             Stream = stream,
             Consumer = name,
             State = position is null ? null : ConsumerOverview.Of(channel!, position).State,
-            Findings = [.. ConsumerFindings.Of(info, readers, position?.Idle ?? default, all.FirstOrDefault(one => one.Stream == letters))],
+            Findings = [.. ConsumerFindings.Of(info, readers, position, all.FirstOrDefault(one => one.Stream == letters))],
             Oldest = oldest is null ? null : MessageReport.Of(oldest),
             Readers = [.. readers.Connections.Where(reader => query.Shows(reader.Account)).OrderBy(static reader => reader.PulledSecondsAgo).Take(MaxReaders)],
             Info = info,

@@ -9,17 +9,23 @@ internal static class ConsumerFindings
 {
     /// <param name="info">JetStream's description of the consumer.</param>
     /// <param name="readers">The clients that read it.</param>
-    /// <param name="idle">For how long it has had work and finished no message.</param>
+    /// <param name="position">The leader's count of its messages; null if that is missing.</param>
     /// <param name="letterStream">The stream for its dead letters; null if there is none.</param>
-    public static IEnumerable<string> Of(JsonObject info, ClientCensus readers, TimeSpan idle, CountedChannel? letterStream = null)
+    public static IEnumerable<string> Of(JsonObject info, ClientCensus readers, ReaderCount? position, CountedChannel? letterStream = null)
     {
         var (lag, pending, redelivered) = ((long)info["num_pending"]!, (long)info["num_ack_pending"]!, (long)info["num_redelivered"]!);
-        var config = info["config"]!;
+        var (config, idle, abandoned) = (info["config"]!, position?.Idle ?? default, (long)(position?.Abandoned ?? 0));
         var hasGivenUp = (long?)info["order"]?["num_blocked"] > 0 || (long?)info["dead_letters"]?["num_unstored"] > 0;
         yield return lag + pending > 0
             ? $"It has {Messages(lag + pending)} to finish: {lag:n0} not delivered yet, {pending:n0} delivered and not acknowledged."
             : hasGivenUp ? "It has nothing to deliver, but messages that it has given up are not settled."
+            : abandoned > 0 ? "It has nothing to deliver."
             : "It has finished every message.";
+        if (abandoned > 0)
+        {
+            yield return $"It has given up {Messages(abandoned)} after max_deliver deliveries. To get them back, give it a stream for dead letters.";
+        }
+
         if ((bool?)info["paused"] == true)
         {
             yield return $"It is paused until {config["pause_until"]}.";
@@ -84,13 +90,14 @@ internal static class ConsumerFindings
 
     private static string AdviseOn(string refusal, CountedChannel? stream)
     {
-        const string OrOther = "or give the consumer another with --dead-letters.";
+        const string OrOther = "or name another as bayou.dead_letters in the consumer's settings (--dead-letters).";
         var limit = refusal switch
         {
             "maximum messages exceeded" => "max_msgs",
             "maximum bytes exceeded" => "max_bytes",
             "maximum messages per subject exceeded" => "max_msgs_per_subject",
             "message size exceeds maximum allowed" => "max_msg_size",
+            _ when refusal.EndsWith("max_msg_size", StringComparison.Ordinal) => "max_msg_size",
             _ => null,
         };
         return stream is null ? $"Create that stream, move it here if it is in another region, {OrOther}"

@@ -13,6 +13,8 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream = null)
     /// <summary>JetStream's code for an account without it. Its status is that of a server that cannot answer now.</summary>
     private const int NotEnabledForAccount = 10039;
 
+    private const string RoomAdvice = " Its max_bytes must fit into max_file_store or max_memory_store of the servers, and into the limits of its account.";
+
     /// <summary>A name becomes a token of a subject, so one with a dot would make another request of it.</summary>
     public static bool IsName(string name) => name.Length > 0 && !name.Any(static letter => letter is '.' or '*' or '>' || char.IsWhiteSpace(letter));
 
@@ -48,8 +50,12 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream = null)
                 StatusCodes.Status503ServiceUnavailable when (int?)error["err_code"] != NotEnabledForAccount => AdminOutcome.Unavailable,
                 _ => AdminOutcome.Refused,
             },
-            $"{about}: {error["description"]}.");
+            $"{about}: {error["description"]}.{(LacksRoom(error) ? RoomAdvice : "")}");
     }
+
+    /// <summary>The words are those of nats-server, which name no setting.</summary>
+    private static bool LacksRoom(JsonNode error) => (string?)error["description"] is { } text
+        && (text.Contains("insufficient storage", StringComparison.Ordinal) || text.Contains("insufficient memory", StringComparison.Ordinal));
 
     private IStreamAdministration Require() => jetStream ?? throw new AdminRefusedException(
         AdminOutcome.Refused, "JetStream is not enabled on this server: start it with -js, or with \"jetstream: enabled\" in its configuration.");

@@ -47,7 +47,7 @@ internal sealed partial class MessageResend(IMessageAdministration messages, ICh
             ", ", letters.CountBy(static letter => letter.Place).Select(static place => $"{ConfigChanges.Count(place.Value, "message")} to {place.Key}"));
         if (request.DryRun)
         {
-            return ConfigChanges.Done($"Publishes {places}. Every consumer there gets the copy. What is in {name} stays there.");
+            return ConfigChanges.Done($"Publishes {places}. That is new to every consumer there. What is in {name} stays there.");
         }
 
         var stored = new List<ulong?>();

@@ -25,7 +25,7 @@ internal sealed class ServerTroubles(IServiceProvider services) : IServerTrouble
                 absent.Remote.Forward is null ? null : HubConnections.JobOf(absent.Remote).Stream)),
             .. (services.GetService<SuperClusterMesh>()?.Clusters ?? []).Where(static cluster => !cluster.IsInReach).Select(static cluster => new ServerTrouble(
                 $"region {cluster.Name} is out of reach{(cluster.Problem is null ? "" : $": {cluster.Problem}")}",
-                "check that its servers run, and that their gateway ports can be reached")),
+                "check that its servers run, and that the port of their \"gateway\" block can be reached")),
             .. jobs.Take(MaxJobs).Select(Of),
         ];
         if (jobs.Count > MaxJobs)
@@ -53,7 +53,9 @@ internal sealed class ServerTroubles(IServiceProvider services) : IServerTrouble
                 "create a missing origin, or correct its name under \"sources\" in the settings; else check the way to it, and that the stream has room"),
             JobKind.Move => ($"the move of {stream}", "check that the other cluster can be reached and has room"),
             JobKind.StreamMigration or JobKind.ChannelMigration => ($"the live migration of {stream}", "check the old server, and see \"bayou mirror status\""),
-            JobKind.Outbox => ($"the outbox {stream}", "check that the hub has a stream with room for the subject, and permits it"),
+            JobKind.Outbox => (
+                $"the outbox {stream}",
+                "for a message, check that the hub permits it and has a stream whose limits take it; else correct \"forward\" or make room at this leaf"),
             JobKind.Growth => ($"the growth of {stream}", "check that all servers run, and that the account has room for more replicas"),
             _ => ($"a job of {stream}", "see the log of that server"),
         };

@@ -127,6 +127,22 @@ internal static class Troubles
         ];
     }
 
+    /// <summary>A work queue or a stream of interest keeps what was given up for ever. Limits remove it from any other stream in time.</summary>
+    public static IEnumerable<Trouble> OfAbandonedJobs(Census census)
+    {
+        var all = census.Channels.SelectMany(static channel => channel.Readers.Where(static reader => reader.Abandoned > 0).Select(reader => (channel, reader)))
+            .Where(static one => (string?)one.channel.ReadConfig()?["retention"] is "workqueue" or "interest")
+            .OrderBy(static one => $"{one.channel.Stream} {one.reader.Name}", StringComparer.Ordinal).ToList();
+        if (all is [var (stream, consumer), ..])
+        {
+            var others = all.Count > 1 ? $"; {ConfigChanges.Count(all.Count, "consumer")} have such messages" : "";
+            yield return new(
+                $"stream {stream.Stream} keeps {ConfigChanges.Count((long)consumer.Abandoned, "message")} that consumer {consumer.Name} has given up{others}",
+                "name a stream as bayou.dead_letters in the consumer's settings (--dead-letters), then resend or drop the letters")
+            { Page = ["consumers", stream.Stream, consumer.Name] };
+        }
+    }
+
     public static IEnumerable<Trouble> OfMissingLetterStreams(Census census)
     {
         var streams = census.Channels.Select(static channel => channel.Stream).ToHashSet(StringComparer.Ordinal);

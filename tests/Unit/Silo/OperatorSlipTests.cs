@@ -177,6 +177,64 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
     }
 
     [Fact]
+    public async Task MessageThatAMirrorPassesOver_NeedsAttention()
+    {
+        await RunAsync("stream add APP/WHOLE");
+        await RunAsync("""stream add APP/PARTIAL --set mirror={"name":"WHOLE"} --set max_msg_size=300""");
+        await site.Client.RequestAsync("WHOLE", new byte[600]);
+        await site.Client.RequestAsync("WHOLE", "small"u8);
+        await UntilAsync("stream show APP/PARTIAL", "sequences 2 to 2");
+        Assert.Matches("APP/PARTIAL has set aside .*message 1 of WHOLE", await RunAsync("cluster status"));
+    }
+
+    [Fact]
+    public async Task JobThatIsGivenUpWithoutALetter_NeedsAttention_UntilTheAdviceIsFollowed()
+    {
+        await RunAsync("stream add APP/CHORES --retention workqueue");
+        await RunAsync("consumer add APP/CHORES helper --max-deliver 1");
+        await site.Client.RequestAsync("CHORES", "fails"u8);
+        var inbox = site.Client.Subscribe(UniqueName.Inbox());
+        site.Client.Publish("$JS.API.CONSUMER.MSG.NEXT.CHORES.helper", [], inbox.Subject);
+        await site.Client.RequestAsync((await inbox.NextAsync()).ReplyTo, "-NAK"u8);
+        site.Client.Publish("$JS.API.CONSUMER.MSG.NEXT.CHORES.helper", """{"no_wait":true}"""u8, inbox.Subject);
+        await inbox.NextAsync();
+
+        var shown = await UntilAsync("consumer show APP/CHORES helper", "has given up 1 message");
+        Assert.DoesNotContain("finished every message", shown, StringComparison.Ordinal);
+        Assert.Contains("stream APP/CHORES keeps 1 message that consumer helper has given up", await RunAsync("cluster status"), StringComparison.Ordinal);
+        await RunAsync("stream add APP/UNDONE");
+        await RunAsync("consumer edit APP/CHORES helper --dead-letters UNDONE");
+        await UntilAsync("consumer dead-letters APP/CHORES helper", "To send one again");
+        Assert.DoesNotContain("APP/CHORES keeps", await RunAsync("cluster status"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task LetterThatIsTooLarge_IsNamedWithItsSize_AndTheLimit()
+    {
+        await RunAsync("stream add APP/NARROW --set max_msg_size=100");
+        await FillAsync("MAILS");
+        await RunAsync("consumer add APP/MAILS sender --dead-letters NARROW --order-by subject");
+        var inbox = site.Client.Subscribe(UniqueName.Inbox());
+        site.Client.Publish("$JS.API.CONSUMER.MSG.NEXT.MAILS.sender", [], inbox.Subject);
+        site.Client.Publish((await inbox.NextAsync()).ReplyTo, "+TERM"u8);
+
+        var shown = await UntilAsync("consumer show APP/MAILS sender", "does not take its dead letters");
+        await RunAsync("consumer delete APP/MAILS sender");
+        Assert.Multiple(
+            () => Assert.Matches(@"has [2-9]\d\d bytes with its headers.* Raise max_msg_size of APP/NARROW \(now 100\)", shown),
+            () => Assert.Matches(@"bayou\.order_by +subject", shown));
+    }
+
+    [Fact]
+    public async Task LimitThatNoServerHasRoomFor_NamesTheSetting() => Assert.Contains(
+        "max_file_store", await RunAsync("stream add APP/VAST --max-bytes 2000000000000", exitCode: 1), StringComparison.Ordinal);
+
+    [Theory, InlineData("kv ls"), InlineData("kv rm"), InlineData("kv del"), InlineData("object ls"), InlineData("object rm"), InlineData("channel ls")]
+    [InlineData("channel rm")]
+    public async Task ShortFormOfTheNatsCommand_IsKnown(string line) =>
+        Assert.Matches($"{line.Split(' ')[0]} (list|delete) ", await RunAsync($"{line} --help"));
+
+    [Fact]
     public async Task StrayMessageThatFillsTheStreamForLetters_IsNamed_WithTheLimit()
     {
         await RunAsync("stream add APP/FAILED --max-msgs 1 --discard new");
@@ -315,7 +373,7 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
             var loaded = Loading.LoadText($$"""
                 listen: "127.0.0.1:-1"
                 http: "127.0.0.1:-1"
-                jetstream { store_dir: '{{_directory.Path}}' }
+                jetstream { store_dir: '{{_directory.Path}}', max_file_store: 1TB }
                 accounts { APP { jetstream: enabled, users: [ { user: app, password: secret } ] }, SYS { users: [ { user: sys, password: other } ] } }
                 system_account: SYS
                 no_auth_user: app

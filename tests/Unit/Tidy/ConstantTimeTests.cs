@@ -64,7 +64,7 @@ public sealed partial class ConstantTimeTests
             JournalRest.Period LiveStreamMigrationFinish.Pause MirrorChecks.Life MqttAccount.SweepInterval MqttGateway.Pause ProgressReporter.Delay
             ProgressReporter.RemovalDelay PublishBacklog.WarningInterval QuotaTrackers.Interval ReplicaHost.LateReportPause ReplicaHost.SealDelay
             Session.SaveDelay StreamSnapshots.Pause StreamTimers.RetryPause SuperCluster.Interval Sweeper.PurgeTime TimerTurns.ExpiryGrace
-            PublishAdmission.RefusalMemory TimerTurns.LongestSleep Troubles.UsualBackupAge UpstreamFeed.AheadMargin
+            PublishAdmission.RefusalMemory ReplicaReader.SetAsideMemory TimerTurns.LongestSleep Troubles.UsualBackupAge UpstreamFeed.AheadMargin
             PassedPulls.RoutinePause PassedPulls.Tick
             """,
     };

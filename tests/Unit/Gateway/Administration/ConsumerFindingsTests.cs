@@ -19,6 +19,6 @@ public sealed class ConsumerFindingsTests
             }
             """)!.AsObject();
 
-        Assert.Contains($"Key 7 waits for message 20, which was given up. {advice}", ConsumerFindings.Of(info, new([], [], 0), idle: default));
+        Assert.Contains($"Key 7 waits for message 20, which was given up. {advice}", ConsumerFindings.Of(info, new([], [], 0), position: null));
     }
 }
