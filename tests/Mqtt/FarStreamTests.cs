@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
@@ -124,6 +126,30 @@ public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixtu
         await servers.Regions.JoinedAsync();
         Assert.Contains("out of reach", (await acks.NextAsync()).Text, StringComparison.Ordinal);
         Assert.Contains("an earlier message", (await acks.NextAsync()).Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>The test is the device's server, and has heard of a new subject of the stream sooner than this server of its home.</summary>
+    [Fact]
+    public async Task A_server_that_finds_no_stream_for_a_message_sends_back_the_rest_of_its_run()
+    {
+        await using var home = await Regions.StartAsync(new RegionPlan("home") { Settings = "jetstream { store_dir: store }" });
+        await using var nats = PatientNats.Open(home["home", 0].Port, login: "");
+        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig("S", ["old"]));
+        using var far = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await far.ConnectAsync(IPAddress.Loopback, home.GatewayPortOf("home", 0));
+        await far.SendAsync(Encoding.ASCII.GetBytes("""CONNECT {"gateway":"far"}""" + "\r\n"
+            + """INFO {"server_id":"FAR","headers":true,"proto":3,"gateway":"far","gateway_nrp":true,"gateway_iom":true,"bayou":{"jetstream":true}}""" + "\r\n"
+            + Message("old", 1, run: 6) + Message("new", 2, run: 7) + Message("old", 3, run: 7) + Message("old", 4, run: 8)));
+        await Eventually.HoldsAsync(async () =>
+        {
+            await stream.RefreshAsync();
+            return stream.Info.State.LastSeq >= 2;
+        });
+
+        Assert.Equal("4"u8.ToArray(), (await stream.GetAsync(new StreamMsgGetRequest { Seq = 2 })).Message.Data.ToArray());
+
+        static string Message(string subject, int number, int run) =>
+            $"RMSG $G {subject} + $PUBACK.0123456789ABCDEF.{number}.{run} $JS.HOME.P1S 1\r\n{number}\r\n";
     }
 
     [Theory, InlineData("east", "west"), InlineData("west", "east")]

@@ -69,6 +69,7 @@ internal sealed partial class HomeService : IAddressedReceiver
     /// <summary>Answers "no responders" for a stream that is gone or has other subjects by now. A server that is still starting cannot know that.</summary>
     private IInternalSubscriber? Refuse(Account account, ReadOnlySpan<byte> key, in PublishedMessage message)
     {
+        _cluster.Publishes.BrokenRuns.Add(message.ReplyTo);
         var replies = _find(account.Name).Replies;
         if (!key.IsEmpty && !_catalog.Known.IsCompleted)
         {
