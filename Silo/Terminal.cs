@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Runtime.InteropServices;
 
 namespace Bayou.Silo;
@@ -7,14 +8,34 @@ internal static partial class Terminal
 {
     /// <summary>
     /// Whether the command may ask questions. A script that is started at a terminal inherits it, and must not be stopped by one. An interactive shell makes
-    /// each command the leader of a process group, and a script does not. A command of <c>ssh -t</c> or <c>docker exec -t</c> leads its whole session, and may
-    /// come from a script too. Windows has no such signs.
+    /// each command the leader of a process group, and a script does not. But so do <c>sudo</c>, <c>ssh -t</c> and <c>docker exec -t</c>, which a script may
+    /// use. The last two make it lead the whole session. Windows has no such signs.
     /// </summary>
     public static bool IsInteractive => !OperatingSystem.IsWindows() && !Console.IsInputRedirected && !Console.IsErrorRedirected
-        && GetProcessGroup() == Environment.ProcessId && GetSession(process: 0) != Environment.ProcessId;
+        && GetProcessGroup() == Environment.ProcessId && GetSession(process: 0) != Environment.ProcessId && (!OperatingSystem.IsLinux() || IsParentAShell());
 
     /// <summary>Reads on another thread, since the console's own read cannot be cancelled.</summary>
     public static Task<string?> ReadLineAsync(CancellationToken cancellation) => Task.Run(Console.ReadLine, cancellation).WaitAsync(cancellation);
+
+    /// <summary>An interactive shell ignores SIGTSTP, so that Ctrl+Z stops only its command.</summary>
+    private static bool IsParentAShell()
+    {
+        const string Ignored = "SigIgn:";
+        const int StopSignal = 20;
+        try
+        {
+            return File.ReadLines($"/proc/{GetParent()}/status").FirstOrDefault(static line => line.StartsWith(Ignored, StringComparison.Ordinal)) is { } mask
+                && ((ulong.Parse(mask.AsSpan(Ignored.Length), NumberStyles.HexNumber, CultureInfo.InvariantCulture) >> (StopSignal - 1)) & 1) == 1;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The parent has ended or is another user's, so it is not the shell of this user.
+            return false;
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "getppid")]
+    private static partial int GetParent();
 
     [LibraryImport("libc", EntryPoint = "getpgrp")]
     private static partial int GetProcessGroup();

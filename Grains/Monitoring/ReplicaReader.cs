@@ -80,7 +80,7 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
         [
             new(
                 $"{which} set aside messages in the last ten minutes, such as message {last.Sequence} of {last.Origin ?? last.Stream}: {last.Reason}",
-                "remove that cause, and publish the messages again that the log of this server names")
+                "remove that cause; the log of this server names the messages, which stay where they are and are not tried again")
             {
                 Stream = StreamChannels.FindStream(name.Value),
             },

@@ -82,7 +82,7 @@ groups:
         expr: increase(bayou_streaming_messages_skipped_total[10m]) > 0
         annotations:
           summary: A mirror, source, schedule or republish has passed over messages.
-          description: The log of this server names them and the cause. Remove the cause, and publish them again.
+          description: The log of this server names them and the cause. Remove the cause. They are not tried again.
       - alert: BayouSlowDisk
         expr: histogram_quantile(0.99, rate(bayou_storage_journal_sync_duration_seconds_bucket[5m])) > 0.1
         for: 10m

@@ -138,7 +138,7 @@ internal static class Troubles
             var others = all.Count > 1 ? $"; {ConfigChanges.Count(all.Count, "consumer")} have such messages" : "";
             yield return new(
                 $"stream {stream.Stream} keeps {ConfigChanges.Count((long)consumer.Abandoned, "message")} that consumer {consumer.Name} has given up{others}",
-                "name a stream as bayou.dead_letters in the consumer's settings (--dead-letters), then resend or drop the letters")
+                "name a stream as bayou.dead_letters in the consumer's settings (--dead-letters) and resend the letters, or remove those messages")
             { Page = ["consumers", stream.Stream, consumer.Name] };
         }
     }

@@ -6,9 +6,10 @@ namespace Bayou.ProcessTests.Administration;
 /// <summary>A deletion on a real terminal, at which "n" is typed.</summary>
 public sealed class TerminalTests
 {
-    /// <summary>An interactive shell makes a job of each command. Under <c>ssh -t</c> or <c>docker exec -t</c> it is alone on its terminal.</summary>
+    /// <summary>The second line makes a job of the command as <c>sudo</c> does. The last leaves it alone on its terminal, as <c>ssh -t</c> does.</summary>
     [Theory, Trait("Stage", "extended")]
-    [InlineData("set -m; COMMAND; true", true)]
+    [InlineData("bash --norc -ic \"COMMAND; true\"", true)]
+    [InlineData("bash -c \"set -m; COMMAND; true\"", false)]
     [InlineData("COMMAND; true", false)]
     [InlineData("exec COMMAND", false)]
     public async Task Only_a_command_of_an_interactive_shell_asks(string line, bool asks)

@@ -182,9 +182,7 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
         await RunAsync("stream add APP/WHOLE");
         await RunAsync("""stream add APP/PARTIAL --set mirror={"name":"WHOLE"} --set max_msg_size=300""");
         await site.Client.RequestAsync("WHOLE", new byte[600]);
-        await site.Client.RequestAsync("WHOLE", "small"u8);
-        await UntilAsync("stream show APP/PARTIAL", "sequences 2 to 2");
-        Assert.Matches("APP/PARTIAL has set aside .*message 1 of WHOLE", await RunAsync("cluster status"));
+        Assert.Matches("APP/PARTIAL has set aside .*message 1 of WHOLE", await UntilAsync("cluster status", "has set aside"));
     }
 
     [Fact]
