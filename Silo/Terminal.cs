@@ -8,8 +8,8 @@ internal static partial class Terminal
 {
     /// <summary>
     /// Whether the command may ask questions. A script that is started at a terminal inherits it, and must not be stopped by one. An interactive shell makes
-    /// each command the leader of a process group, and a script does not. But so do <c>sudo</c>, <c>ssh -t</c> and <c>docker exec -t</c>, which a script may
-    /// use. The last two make it lead the whole session. Windows has no such signs.
+    /// each command the leader of a process group, and a script does not. <c>sudo</c>, <c>ssh -t</c> and <c>docker exec -t</c> make it one too, even in a
+    /// script. They are told apart by the command's parent, or by its leading the whole session. Windows has no such signs.
     /// </summary>
     public static bool IsInteractive => !OperatingSystem.IsWindows() && !Console.IsInputRedirected && !Console.IsErrorRedirected
         && GetProcessGroup() == Environment.ProcessId && GetSession(process: 0) != Environment.ProcessId && (!OperatingSystem.IsLinux() || IsParentAShell());
