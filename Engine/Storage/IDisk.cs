@@ -78,6 +78,11 @@ public interface IDiskFile : IDisposable
     /// <summary>Returns when all that was written to this file, and its length, are durable.</summary>
     void Sync();
 
+    /// <summary>Lets the disk begin to write a range, so that a later sync finds less to do. It does not wait, and promises nothing.</summary>
+    void BeginWriteBack(long offset, long length)
+    {
+    }
+
     /// <summary>Cuts the file, or extends it by a hole.</summary>
     void SetLength(long length);
 

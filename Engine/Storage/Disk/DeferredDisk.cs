@@ -201,6 +201,8 @@ public sealed class DeferredDisk(long capacityBytes, Func<Action<IDisk>, IDisk> 
 
         public void Sync() => _current.Sync();
 
+        public void BeginWriteBack(long offset, long length) => _current.BeginWriteBack(offset, length);
+
         public void SetLength(long length)
         {
             using var hold = disk.Hold();

@@ -45,6 +45,8 @@ internal sealed class GuardedDiskFile(IDiskFile file, GuardedDisk disk) : IDiskF
         }
     }
 
+    public void BeginWriteBack(long offset, long length) => file.BeginWriteBack(offset, length);
+
     public void SetLength(long length) => disk.Guard(() => file.SetLength(length));
 
     public void Extend(long length) => disk.Guard(() => file.Extend(length));

@@ -17,6 +17,7 @@ internal static partial class NativeDisk
     private const int NoSpace = 28;
     private const int QuotaExceeded = 122;
     private const int AdviceDontNeed = 4;
+    private const uint WriteOnly = 2; // SYNC_FILE_RANGE_WRITE
     private const uint WriteAndWait = 1 | 2 | 4; // SYNC_FILE_RANGE_WAIT_BEFORE | WRITE | WAIT_AFTER
 
     private static readonly int OpenDirect = OpenReadWrite | KernelNumbers.Direct(RuntimeInformation.ProcessArchitecture);
@@ -46,6 +47,9 @@ internal static partial class NativeDisk
             _ = RangeSync(file, offset, length, WriteAndWait);
         }
     }
+
+    /// <summary>sync_file_range without a wait. That leaves the report of a failed write to the next sync, so the result is ignored.</summary>
+    public static void BeginWrite(SafeFileHandle file, long offset, long length) => _ = RangeSync(file, offset, length, WriteOnly);
 
     /// <summary>Opens a file for direct access, bypassing the page cache; null on any failure, including a missing file.</summary>
     public static SafeFileHandle? TryOpenDirect(string path)

@@ -68,6 +68,14 @@ internal sealed class RealDiskFile(SafeFileHandle handle, string path, WrittenFi
         }
     }
 
+    public void BeginWriteBack(long offset, long length)
+    {
+        if (writeBack is not null)
+        {
+            NativeDisk.BeginWrite(handle, offset, length);
+        }
+    }
+
     public void SetLength(long length)
     {
         try

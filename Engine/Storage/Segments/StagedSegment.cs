@@ -1,3 +1,5 @@
+using Bayou.Storage.Disk;
+
 namespace Bayou.Storage.Segments;
 
 /// <summary>
@@ -58,6 +60,13 @@ internal sealed class StagedSegment
         using var file = OpenToWrite();
         file.Write(bytes, offset);
         Receive(offset, offset + bytes.Length);
+
+        // Left to the one sync at the end of an import, a gigabyte would hold up every journal on this disk for as long as it takes to write.
+        var (from, to) = (RoundToPiece(offset), RoundToPiece(offset + bytes.Length));
+        if (from < to)
+        {
+            file.BeginWriteBack(from, to - from);
+        }
     }
 
     /// <summary>
@@ -112,6 +121,8 @@ internal sealed class StagedSegment
         using var file = _services.Disk.Open(Key.StagedPath);
         Copy((_, buffer, offset) => file.Read(buffer, offset), target, From, Info.Length);
     }
+
+    private static long RoundToPiece(long offset) => offset - (offset % WriteBack.PieceBytes);
 
     /// <summary>Opens the staged file. Its folder is created together with it, because a checkpoint removes empty folders.</summary>
     private IDiskFile OpenToWrite()

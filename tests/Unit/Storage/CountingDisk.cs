@@ -18,6 +18,9 @@ internal sealed class CountingDisk(IDisk disk) : IDisk
     /// <summary>Called before each read of a file, and before one is opened to be read past the cache.</summary>
     public Action? Reading { get; init; }
 
+    /// <summary>Called with the offset and length of each range that the disk may begin to write.</summary>
+    public Action<long, long>? WritingBack { get; init; }
+
     public long FreeBytes => disk.FreeBytes;
 
     public long CapacityBytes => disk.CapacityBytes;
@@ -98,6 +101,8 @@ internal sealed class CountingDisk(IDisk disk) : IDisk
         }
 
         public void Sync() => disk.Count(file.Sync);
+
+        public void BeginWriteBack(long offset, long length) => disk.WritingBack?.Invoke(offset, length);
 
         public void SetLength(long length) => disk.Count(() => file.SetLength(length));
 

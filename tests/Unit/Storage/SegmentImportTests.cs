@@ -35,6 +35,24 @@ public sealed class SegmentImportTests : IDisposable
     }
 
     [Fact]
+    public void FetchedBytes_GoToTheDiskInPieces_AheadOfTheSync()
+    {
+        const int Piece = WriteBack.PieceBytes;
+        var (options, pieces) = (Small with { SegmentBytes = 4 * Piece }, new List<(long Offset, long Length)>());
+        using var theirDisk = new MemoryDisk();
+        using var disk = new CountingDisk(new MemoryDisk()) { WritingBack = (offset, length) => pieces.Add((offset, length)) };
+        using var theirs = Open(theirDisk, options);
+        using var store = Open(disk, options);
+        var their = theirs.OpenLog(Orders);
+        Append(their, 1, 3 * Piece / PayloadBytes);
+
+        using var import = store.OpenLog(Orders).BeginImport(their.Describe());
+        Fetch(import, source: their);
+
+        Assert.Equal([(0, Piece), (Piece, Piece), (2 * Piece, Piece)], pieces);
+    }
+
+    [Fact]
     public void Manifest_SurvivesItsEncodingAndNothingElsePasses()
     {
         Append(_their, 1, 60);
@@ -454,7 +472,7 @@ public sealed class SegmentImportTests : IDisposable
     }
 
     /// <summary>Fetches missing data in chunks, at most so many bytes.</summary>
-    private void Fetch(SegmentImport import, long most = long.MaxValue, Action<SegmentRange, long, byte[]>? change = null)
+    private void Fetch(SegmentImport import, long most = long.MaxValue, Action<SegmentRange, long, byte[]>? change = null, ChannelLog? source = null)
     {
         foreach (var range in import.Missing)
         {
@@ -462,7 +480,7 @@ public sealed class SegmentImportTests : IDisposable
             {
                 var bytes = new byte[Math.Min(2500, range.Length - done)];
                 var offset = range.Offset + done;
-                Assert.True(_their.TryRead(range.SegmentFirst, offset, bytes));
+                Assert.True((source ?? _their).TryRead(range.SegmentFirst, offset, bytes));
                 change?.Invoke(range, offset, bytes);
                 import.Write(range.SegmentFirst, offset, bytes);
                 done += bytes.Length;
