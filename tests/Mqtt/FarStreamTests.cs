@@ -169,6 +169,20 @@ public sealed class FarStreamTests(FarStreamTests.Servers servers) : IClassFixtu
         Assert.Equal(["1", "2"], await ReadAsync());
     }
 
+    [Fact]
+    public async Task The_successor_of_a_far_stream_learns_the_sender_of_a_waiting_message()
+    {
+        var first = await CreateAsync("west", new() { MaxMsgs = 1 });
+        using var device = await ConnectAsync(servers.Port, 5);
+        await device.PublishAsync(_name, "fills it");
+        await UntilRefusedAsync("west", () => device.SendAsync(device.EncodePublish(_name, "waits", 1, id: 1)));
+        await first.DeleteAsync();
+        var next = await CreateAsync("east", new() { Metadata = new Dictionary<string, string> { ["bayou.sender"] = "on" } });
+        Assert.Equal(0, await device.ExpectAckAsync(PubAck, 1));
+        var headers = Encoding.UTF8.GetString(Convert.FromBase64String((await next.GetAsync(new StreamMsgGetRequest { Seq = 1 })).Message.Hdrs!));
+        Assert.Contains("Bayou-Sender: {\"kind\":\"client\"", headers, StringComparison.Ordinal);
+    }
+
     [Theory, InlineData("east", "west"), InlineData("west", "east")]
     public async Task A_full_stream_that_moves_under_traffic_loses_none(string from, string to)
     {

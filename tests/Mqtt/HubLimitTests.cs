@@ -12,7 +12,9 @@ public sealed class HubWithEdge : IAsyncDisposable
     private static readonly string[] Mapped = ["expiring", "replaced", "refused", "retrying", "silent", "failing", "failed", "unshared", "claimed"];
 
     private static readonly string[] Names =
-        ["sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "narrow", "small", "capped", "stale", "greedy", "sealed", .. Mapped];
+    [
+        "sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "bare", "narrow", "small", "capped", "stale", "greedy", "sealed", .. Mapped,
+    ];
 
     public HubWithEdge()
     {
@@ -173,6 +175,40 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
     {
         await using var nats = await pair.ConnectToHubAsync("order");
         await OwnStreamTests.AssertOrderAtFullLogAsync(hello => pair.ConnectAsync("order", hello), nats, "$MQTT_log_shop%2E1");
+    }
+
+    /// <summary>The large messages have no room for the header by which the hub keeps the order. The log has room for small ones only.</summary>
+    [Fact]
+    public async Task Messages_at_the_size_limit_keep_their_order_at_a_full_hub()
+    {
+        var (hello, size) = (Hello.Lasting(), MaxPayloadBytes - "NATS/1.0\r\nNmqtt-Pub:1\r\n\r\n".Length);
+        using var first = await pair.ConnectAsync("bare", hello);
+        await first.SubscribeAsync("t", 1);
+        await first.DisconnectAsync();
+        using var device = await pair.ConnectAsync("bare", new Hello());
+        await device.PublishAsync("t", "0".PadRight(size));
+        await using var nats = await pair.ConnectToHubAsync("bare");
+        var log = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_log_shop%2E1");
+        await OwnStreamTests.LimitAsync(log, log.Info.State.Bytes + 10_000);
+        var edge = await pair.Edge.GetAsync();
+        var before = await CountRefusedAsync();
+
+        string[] payloads = ["1", "2".PadRight(size), "3", "4".PadRight(size), "5"];
+        await device.SendAsync([.. payloads.SelectMany((payload, place) => device.EncodePublish("t", payload, qos: 1, place + 1))]);
+        await Eventually.HoldsAsync(async () => await CountRefusedAsync() > before);
+        await OwnStreamTests.LimitAsync(log, -1);
+        for (var id = 1; id <= payloads.Length; id++)
+        {
+            Assert.Equal(0, await device.ExpectAckAsync(PubAck, id));
+        }
+
+        using var second = await pair.ConnectAsync("bare", hello);
+        foreach (var payload in payloads.Prepend("0"))
+        {
+            Assert.Equal(payload[0], (await second.TakeAsync())[0]);
+        }
+
+        Task<double> CountRefusedAsync() => edge.ReadMetricAsync("bayou_gateway_publishes_refused_total");
     }
 
     [Fact]

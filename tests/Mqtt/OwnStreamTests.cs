@@ -694,7 +694,7 @@ public sealed class OwnStreamTests(SharedServer server)
     internal static string SessionSubjectOf(string clientId) =>
         "session." + Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(clientId)).AsSpan(0, 16));
 
-    private static async Task LimitAsync(INatsJSStream stream, long maxBytes) =>
+    internal static async Task LimitAsync(INatsJSStream stream, long maxBytes) =>
         await stream.UpdateAsync(stream.Info.Config with { MaxBytes = maxBytes, Discard = StreamConfigDiscard.New });
 
     private static async Task<INatsJSStream> FindAsync(NatsClient nats, string stream) => await nats.CreateJetStreamContext().GetStreamAsync(stream);

@@ -212,18 +212,32 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
         var other = HeaderBlock.FindText(headers, Encoding.ASCII.GetBytes(Other)) is { } named ? $"{Other}: {_prefix}{named}\r\n" : "";
         var sent = HeaderBlock.Rewrite(headers, [.. Encoding.UTF8.GetBytes(other), .. HeaderBlock.Line("Nats-Msg-Id"u8, id)], Other);
         var roomBytes = MaxMessageBytes - payload.Length;
+        var run = MqttRunHeader.Read(sent) is null ? null : sender?.Refusals;
 
         // A publisher may not know of these bytes. Its message is better stored without them than acknowledged and dropped.
-        sent = sender is not null && sent.Length > roomBytes ? HeldHeader.Pack(HeaderBlock.Rewrite(sent, "", Safeguards)) : sent;
-        if (sender?.Refusals is { } notes && MqttRunHeader.Read(sent) is not null)
+        var isBare = sender is not null && sent.Length > roomBytes;
+        sent = isBare ? HeldHeader.Pack(HeaderBlock.Rewrite(sent, "", Safeguards)) : sent;
+        if (sent.Length > roomBytes)
         {
-            // For the hub, a run begins with the first message that has kept its mark.
-            sent = MqttRunHeader.Replace(sent, notes.TakeMark(this)).ToArray();
+            return Task.FromResult((0UL, (PublishVerdict?)TooLarge));
         }
 
-        return sent.Length > roomBytes
-            ? Task.FromResult((0UL, (PublishVerdict?)TooLarge))
-            : ReadAckAsync(hub.PublishAsync([.. Encoding.UTF8.GetBytes(_prefix), .. subject], sent, payload, sender));
+        if (run is not null && isBare)
+        {
+            // Without its mark the hub cannot keep it in order. So it goes in a run of its own, when all before it are answered.
+            run.Stop(this);
+            if (run.HasBegun(this))
+            {
+                return Task.FromResult((0UL, (PublishVerdict?)Refusals.Read(Refusals.OutOfTurn)));
+            }
+        }
+        else if (run is not null)
+        {
+            // For the hub, a run begins with the first message that is sent.
+            sent = MqttRunHeader.Replace(sent, run.TakeMark(this)).ToArray();
+        }
+
+        return ReadAckAsync(hub.PublishAsync([.. Encoding.UTF8.GetBytes(_prefix), .. subject], sent, payload, sender));
     }
 
     private async Task<(ulong Sequence, PublishVerdict? Verdict)> ReadAckAsync(Task<JsonNode> publishing)

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using Bayou.ClusterTests.Backups;
 using Bayou.ClusterTests.SuperClusters;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
@@ -75,15 +76,7 @@ public sealed class ReleasedSiteTests : IAsyncDisposable
     [Fact]
     public async Task Regions_of_both_versions_use_and_copy_each_others_work_queues()
     {
-        var ports = new Dictionary<string, int> { ["east"] = _port, ["west"] = FreePort.Find() };
-        var regions = string.Join(", ", ports.Select(static one => $"{{ name: {one.Key}, url: \"nats://127.0.0.1:{one.Value}\" }}"));
-        await Task.WhenAll(ports.Select(one => StartAsync(
-            one.Key,
-            $"jetstream {{ store_dir: store }}\ngateway {{ name: {one.Key}, listen: \"127.0.0.1:{one.Value}\", gateways: [ {regions} ] }}",
-            isReleased: one.Key == "west")));
-
-        // The answers of a stream take the connection that its region has dialed.
-        await Task.WhenAll(_sites.Values.Select(static site => site.Process.WaitForLogAsync("Outbound gateway connection to")));
+        await StartRegionsAsync();
         foreach (var (near, far) in new[] { ("west", "east"), ("east", "west") })
         {
             var (client, jobs) = (_sites[near].Client, $"JOBS_{far}");
@@ -115,6 +108,35 @@ public sealed class ReleasedSiteTests : IAsyncDisposable
             await UntilAsync(far, $"COPY_{near}", 1);
             await UntilAsync(near, jobs, 0);
         }
+    }
+
+    /// <summary>The release sends no ack for such a stream, so the device must not wait for one.</summary>
+    [Fact]
+    public async Task A_device_publishes_to_a_stream_without_acks_in_a_region_of_the_release()
+    {
+        var (port, cancellation) = (FreePort.Find(), TestContext.Current.CancellationToken);
+        await StartRegionsAsync($"mqtt {{ listen: \"127.0.0.1:{port}\" }}");
+        await CreateAsync("east", "readings", """ "no_ack":true,"placement":{"cluster":"west"}, """);
+        using var device = new MqttDevice(static _ => { });
+        await device.ConnectAsync(port, "meter", cancellation);
+        await device.PublishAsync("1", cancellation);
+        await device.PublishAsync("2", cancellation);
+        await UntilAsync("west", "readings", 2);
+    }
+
+    /// <summary>The east is of this build, and the west of the release.</summary>
+    private async Task StartRegionsAsync(string moreOfEast = "")
+    {
+        var ports = new Dictionary<string, int> { ["east"] = _port, ["west"] = FreePort.Find() };
+        var regions = string.Join(", ", ports.Select(static one => $"{{ name: {one.Key}, url: \"nats://127.0.0.1:{one.Value}\" }}"));
+        await Task.WhenAll(ports.Select(one => StartAsync(
+            one.Key,
+            $"jetstream {{ store_dir: store }}\ngateway {{ name: {one.Key}, listen: \"127.0.0.1:{one.Value}\", gateways: [ {regions} ] }}\n"
+                + (one.Key == "east" ? moreOfEast : ""),
+            isReleased: one.Key == "west")));
+
+        // The answers of a stream take the connection that its region has dialed.
+        await Task.WhenAll(_sites.Values.Select(static site => site.Process.WaitForLogAsync("Outbound gateway connection to")));
     }
 
     private string HubWith(string keys) => $"jetstream {{ store_dir: store, {keys} }}\nleafnodes {{ listen: \"127.0.0.1:{_port}\" }}";

@@ -78,19 +78,21 @@ public sealed class HubStreamTests : IDisposable
         Assert.Equal(RefusedPublish.Unsent, Assert.Single(sender.Refusals.TakeAll()!).Verdict);
     }
 
-    /// <summary>The hub would refuse the rest of a run that has no beginning, and take a later large message before it.</summary>
-    [Fact]
-    public void Run_BeginsWithTheFirstMessageThatHasRoomForItsMark()
+    /// <summary>The sizes are large (L), small (s), or beyond the limit (X). A hub would refuse the rest of a run that has no beginning.</summary>
+    [Theory, InlineData("sss", "0 1 1"), InlineData("Lss", "bare"), InlineData("sLs", "0"), InlineData("LL", "bare"), InlineData("Xss", "0 1")]
+    public void MessageWithoutRoomForItsMark_IsAloneInItsRun(string sizes, string marks)
     {
         var (hub, notes, plain) = (Answer(Prefix + ">", static _ => null), new RefusalNotes { Ticket = 0 }, MqttHeaders.Plain(1));
         var sender = new StreamingConnection { Refusals = notes };
-        int[] sizes = [_stream.MaxMessageBytes - plain.Length, 1, 1];
-        Assert.Equal([null, 0, RunMark.Continues], Array.ConvertAll(sizes, size =>
+        foreach (var size in sizes)
         {
             var headers = MqttRunHeader.Add(plain, notes.TakeMark(this), new byte[plain.Length + MqttRunHeader.Bytes]);
-            _stream.Add(sender, NewRecord.Of("a"u8, replyTo: [], messageId: [], headers, new byte[size]));
-            return MqttRunHeader.Read(Encoding.ASCII.GetBytes(hub.LastHeaders)) & RunMark.Continues;
-        }));
+            var payload = new byte[size == 's' ? 1 : _stream.MaxMessageBytes - (size == 'L' ? plain.Length : 0)];
+            _stream.Add(sender, NewRecord.Of("a"u8, replyTo: [], messageId: [], headers, payload));
+        }
+
+        var sent = hub.Headers.Select(static one => MqttRunHeader.Read(Encoding.ASCII.GetBytes(one)) is { } mark ? $"{mark & RunMark.Continues}" : "bare");
+        Assert.Equal(marks, string.Join(' ', sent));
     }
 
     [Fact]
@@ -141,7 +143,7 @@ public sealed class HubStreamTests : IDisposable
         var hub = Answer(Prefix + ">", static _ => """{ "stream": "LOG", "seq": 1 }""");
         _stream.Add(_stream.Server, other.Message);
         var added = $"Nats-Subject: {Prefix}a\r\nNats-Sequence: 1\r\nNats-Time-Stamp: 1970-01-01T00:00:00Z\r\n\r\n";
-        Answer("$JS.hub.API.>", _ => new string('x', other.Message.Payload.Length), hub.LastHeaders[..^2] + added);
+        Answer("$JS.hub.API.>", _ => new string('x', other.Message.Payload.Length), hub.Headers[^1][..^2] + added);
 
         var held = NewRecord.Of("a"u8, replyTo: [], messageId: [], headers, "on"u8).Hold();
         Assert.Equal(isKept, await retained.RenewAsync(held, since) is not null);
@@ -170,11 +172,11 @@ public sealed class HubStreamTests : IDisposable
     {
         public bool IsReceiver => true;
 
-        public string LastHeaders { get; private set; } = "";
+        public List<string> Headers { get; } = [];
 
         public void OnMessage(in PublishedMessage message)
         {
-            LastHeaders = Encoding.ASCII.GetString(message.Headers);
+            Headers.Add(Encoding.ASCII.GetString(message.Headers));
             if (answer(Encoding.UTF8.GetString(message.Payload)) is { } text)
             {
                 publishers.SendWithHeaders(message.ReplyTo, Encoding.ASCII.GetBytes(headers), Encoding.UTF8.GetBytes(text));
