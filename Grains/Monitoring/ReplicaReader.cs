@@ -47,44 +47,27 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
         Heard = [.. host.Services.Peers.Current.Silos.Keys.Where(IsHeard).Select(static silo => silo.Value).Order()],
     });
 
-    private ServerTrouble[] FindRefusals(Func<PublishAdmission, bool> hasRefused, string cause, string advice)
-    {
-        var names = host.Channels.Where(channel => hasRefused(channel.Publishes)).Select(static channel => channel.Name)
-            .OrderBy(static name => name.Value, StringComparer.Ordinal).ToList();
-        if (names is not [var first, ..])
-        {
-            return [];
-        }
+    private ServerTrouble[] FindRefusals(Func<PublishAdmission, bool> hasRefused, string cause, string advice) =>
+        FindTrouble(channel => hasRefused(channel.Publishes) ? $"refused publishes in the last minute, since {cause}" : null, advice);
 
-        var which = first.Described + (names.Count > 1 ? $" and {names.Count - 1} more have" : " has");
-        return
-        [
-            new($"{which} refused publishes in the last minute, since {cause}", advice)
-            {
-                Stream = StreamChannels.FindStream(first.Value),
-            },
-        ];
-    }
+    private ServerTrouble[] FindSetAside() => FindTrouble(
+        static channel => channel.FindSetAside(SetAsideMemory) is { } last
+            ? $"set aside messages in the last ten minutes, such as message {last.Sequence} of {last.Origin ?? last.Stream}: {last.Reason}"
+            : null,
+        "remove that cause; the log of this server names the messages, which stay where they are and are not tried again");
 
-    private ServerTrouble[] FindSetAside()
+    /// <summary>One trouble for all channels of which <paramref name="describe"/> tells something. It names the first.</summary>
+    private ServerTrouble[] FindTrouble(Func<ChannelReplica, string?> describe, string advice)
     {
-        var found = host.Channels.Select(static channel => (channel.Name, Last: channel.FindSetAside(SetAsideMemory))).Where(static one => one.Last is not null)
+        var found = host.Channels.Select(channel => (channel.Name, Deed: describe(channel))).Where(static one => one.Deed is not null)
             .OrderBy(static one => one.Name.Value, StringComparer.Ordinal).ToList();
-        if (found is not [(var name, { } last), ..])
+        if (found is not [var (name, deed), ..])
         {
             return [];
         }
 
         var which = name.Described + (found.Count > 1 ? $" and {found.Count - 1} more have" : " has");
-        return
-        [
-            new(
-                $"{which} set aside messages in the last ten minutes, such as message {last.Sequence} of {last.Origin ?? last.Stream}: {last.Reason}",
-                "remove that cause; the log of this server names the messages, which stay where they are and are not tried again")
-            {
-                Stream = StreamChannels.FindStream(name.Value),
-            },
-        ];
+        return [new($"{which} {deed}", advice) { Stream = StreamChannels.FindStream(name.Value) }];
     }
 
     private bool IsHeard(SiloNumber silo) => silo == host.Services.Peers.Current.Own || host.Services.Liveness.IsAlive(silo);

@@ -10,4 +10,7 @@ internal sealed record Trouble(string Problem, string Advice)
 
     /// <summary>The parts of the address of the dashboard's page that shows more; missing if there is none.</summary>
     public IReadOnlyList<string>? Page { get; init; }
+
+    /// <summary>The advice for a reader who has a link to that page; missing if it is the same.</summary>
+    public string? PageAdvice { get; init; }
 }

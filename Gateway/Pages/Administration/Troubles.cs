@@ -98,18 +98,17 @@ internal static class Troubles
         {
             var allStuck = Find(reader => WhyStuck(reader) == reason);
             var stuck = allStuck[0];
-            yield return new(
-                $"{reason} at consumer {stuck.Name} of {stuck.Stream}{More(allStuck.Count)}",
-                $"\"bayou consumer show {stuck.Stream} {stuck.Name}\" has the reason and the repair")
-            { Page = ["consumers", stuck.Stream, stuck.Name!] };
+            yield return OfConsumer(
+                $"{reason} at consumer {stuck.Name} of {stuck.Stream}{More(allStuck.Count)}", stuck, "show",
+                static source => $"{source} has the reason and the repair");
         }
 
         if (Find(static reader => reader is { IsConsumer: true, IsStalled: true, IsStuck: false }) is [var stalled, ..] allStalled)
         {
-            yield return new(
-                $"consumer {stalled.Name} of {stalled.Stream}{More(allStalled.Count)} {(allStalled.Count > 1 ? "are" : "is")} stalled",
-                $"start or repair the workers; \"bayou consumer show {stalled.Stream} {stalled.Name}\" has the reason")
-            { Page = allStalled.Count > 1 ? ["consumers"] : ["consumers", stalled.Stream, stalled.Name!] };
+            var trouble = OfConsumer(
+                $"consumer {stalled.Name} of {stalled.Stream}{More(allStalled.Count)} {(allStalled.Count > 1 ? "are" : "is")} stalled", stalled, "show",
+                static source => $"start or repair the workers; {source} has the reason");
+            yield return allStalled.Count > 1 ? trouble with { Page = ["consumers"] } : trouble;
         }
 
         if (Find(static reader => reader is { IsConsumer: false, IsStalled: true }).Count is > 0 and var count)
@@ -209,8 +208,7 @@ internal static class Troubles
                 : null;
 
         static Trouble OfWriter(string problem, ConsumerOverview consumer) =>
-            new(problem, $"repair the worker, then resend or drop them; see \"bayou consumer dead-letters {consumer.Stream} {consumer.Name}\"")
-            { Page = ["consumers", consumer.Stream, consumer.Name!] };
+            OfConsumer(problem, consumer, "dead-letters", static source => $"repair the worker, then resend or drop them; see {source}");
     }
 
     /// <summary>A cluster that never had a backup is well, as on a developer's machine, unless its configuration expects one.</summary>
@@ -235,6 +233,14 @@ internal static class Troubles
         static string AgeOf(TimeSpan age) =>
             age.TotalHours >= 1 ? ConfigChanges.Count((long)age.TotalHours, "hour") : ConfigChanges.Count(age.Minutes, "minute");
     }
+
+    /// <summary>The advice names a source of details: a command, or in the dashboard the consumer's page.</summary>
+    private static Trouble OfConsumer(string problem, ConsumerOverview consumer, string command, Func<string, string> advise) =>
+        new(problem, advise($"\"bayou consumer {command} {consumer.Stream} {consumer.Name}\""))
+        {
+            Page = ["consumers", consumer.Stream, consumer.Name!],
+            PageAdvice = advise("the linked page"),
+        };
 
     /// <summary>No command for dead letters finds an ordinary message, or the letter of a consumer that is deleted or names another stream.</summary>
     private static Trouble OfStray(CountedChannel box, ulong sequence) => new(

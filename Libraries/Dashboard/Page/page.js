@@ -69,11 +69,10 @@ function readCluster() {
 }
 
 // The link leads to the page that has the reason and the buttons for a repair.
-function entry({ problem, advice, servers, page }) {
+function entry({ problem, advice, servers, page, page_advice: step = advice }) {
   const item = document.createElement("li");
   const textContent = plain(`${servers ? `on ${servers.join(", ")}: ` : ""}${problem}`);
   item.append(Object.assign(document.createElement(page ? "a" : "span"), { textContent }, page && { href: path(...page) }));
-  const step = page ? advice?.replace(/"bayou consumer (show|dead-letters) .*"/, "the linked page") : advice;
   if (step) item.append(" ", Object.assign(document.createElement("span"), { className: "advice", textContent: plain(`To do: ${step}`) }));
   return item;
 }

@@ -168,5 +168,11 @@ await press(row("invoices").getByRole("button"));
 await press(dialogButton("Close"));
 assert.equal((await status).value.type, "disconnect");
 
+// The advice for letters names the consumer's page, in place of the command that shows the same.
+await jsm.streams.add({ name: "LETTERS" });
+await jsm.consumers.add("ORDERS", { durable_name: "shipping", ack_policy: "explicit", metadata: { "bayou.dead_letters": "LETTERS" } });
+(await (await js.consumers.get("ORDERS", "shipping")).next({ expires: 60_000 })).term();
+await page.getByText("To do: repair the worker, then resend or drop them; see the linked page").waitFor();
+
 await Promise.all([browser.close(), worker.close(), nc.close()]);
 assert.deepEqual(errors, []);

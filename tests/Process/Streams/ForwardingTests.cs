@@ -85,6 +85,7 @@ public sealed class ForwardingTests : IAsyncDisposable
         Assert.Equal(Reason, info.GetProperty("standing_jobs")[0].GetProperty("reason").GetString());
         var trouble = (await shop.GetPageAsync("/bayou/cluster")).GetProperty("troubles")[0];
         Assert.Equal($"the outbox $FORWARD is stuck: {Reason}", trouble.GetProperty("problem").GetString());
+        Assert.Contains("the hub permits it and has a stream whose limits take it", trouble.GetProperty("advice").GetString(), StringComparison.Ordinal);
 
         await centre.CreateAsync("SALES");
         await ExpectAsync(centre, till, 1);
