@@ -64,6 +64,9 @@ public interface IStreamAdministration
     /// <summary>Sends a request to a subject below <c>$JS.API</c>, such as <c>STREAM.INFO.ORDERS</c>, and returns the JSON of the answer.</summary>
     Task<byte[]> RequestAsync(string account, string subject, byte[] body);
 
+    /// <summary>Answers a request that creates or updates a stream or consumer with the error that it would get, if any. Changes nothing.</summary>
+    Task<byte[]> CheckAsync(string account, string subject, byte[] body);
+
     /// <summary>Publishes a message, and returns the JSON of the stream's ack; null if none came in time.</summary>
     Task<byte[]?> PublishAsync(string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload);
 

@@ -54,8 +54,9 @@ internal sealed partial class JetStreamApi
         : null;
 
     /// <summary>Whether a cluster has refused a new stream for lack of suitable servers.</summary>
-    private static bool LacksServers(ApiReply? answer) =>
-        ErrorCodeOf(answer) is var code && (code == ApiErrors.ClusterNoPeers.ErrorCode || code == ApiErrors.StreamReplicasNotSupported.ErrorCode);
+    private static bool LacksServers(ApiReply? answer) => LacksServers(ErrorCodeOf(answer));
+
+    private static bool LacksServers(int? code) => code == ApiErrors.ClusterNoPeers.ErrorCode || code == ApiErrors.StreamReplicasNotSupported.ErrorCode;
 
     private static int ErrorCodeOf(ApiReply? answer) => ErrorIn(answer)?.ErrorCode ?? 0;
 

@@ -18,9 +18,9 @@ internal sealed class StreamAdministration(AccountTable accounts, StreamCatalog 
 {
     private TimeSpan Timeout => CallTimes.Of(time).RetryTime;
 
-    public Task<byte[]> RequestAsync(string account, string subject, byte[] body) => accounts.Find(account) is null
-        ? Task.FromResult(ApiAnswer.Refuse(ApiOperation.AccountInfo, ApiErrors.NotEnabledForAccount))
-        : find(account).RequestAsync(subject, body);
+    public Task<byte[]> RequestAsync(string account, string subject, byte[] body) => AskAsync(account, api => api.RequestAsync(subject, body));
+
+    public Task<byte[]> CheckAsync(string account, string subject, byte[] body) => AskAsync(account, api => api.CheckAsync(subject, body));
 
     public async Task<byte[]?> PublishAsync(string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload)
     {
@@ -73,6 +73,10 @@ internal sealed class StreamAdministration(AccountTable accounts, StreamCatalog 
             }),
         ];
     }
+
+    private Task<byte[]> AskAsync(string account, Func<JetStreamApi, Task<byte[]>> ask) => accounts.Find(account) is null
+        ? Task.FromResult(ApiAnswer.Refuse(ApiOperation.AccountInfo, ApiErrors.NotEnabledForAccount))
+        : ask(find(account));
 
     /// <summary>Takes the stream's ack, and not the reply of a subscriber to the same subject.</summary>
     private sealed class Ack : IInternalSubscriber

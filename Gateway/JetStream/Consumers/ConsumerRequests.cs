@@ -38,6 +38,13 @@ internal sealed class ConsumerRequests(
         return ApiAnswer.Write(subject.Operation, answer);
     }
 
+    /// <summary>The error that an operator's request to create or update a consumer would get; null for none. Changes nothing.</summary>
+    public async Task<ApiError?> CheckAsync(ApiSubject subject, ReadOnlyMemory<byte> body) => await OnCreationAsync(subject, body, async (request, stream) =>
+    {
+        var settled = await SettleAsync(request, stream, await streams.ReadConsumersAsync(stream, name: null), rights: null);
+        return settled.Error ?? (object)new Done();
+    }) as ApiError;
+
     /// <summary>Forwards a pull request. Returns the status headers to reply with at once, or null if the consumer will reply.</summary>
     public async Task<ReadOnlyMemory<byte>?> PullAsync(string stream, string consumer, ReadOnlyMemory<byte> body, string inbox)
     {
@@ -177,15 +184,17 @@ internal sealed class ConsumerRequests(
     private static StreamUse UseOf(ConsumerConfig config) =>
         config is { DurableName: null, AckPolicy: AckPolicy.None, Direct: false } ? StreamUse.Read : StreamUse.Change;
 
-    private async Task<object> PutAsync(ApiSubject subject, ReadOnlyMemory<byte> body, WriteRights? rights) =>
+    private async Task<object> OnCreationAsync(
+        ApiSubject subject, ReadOnlyMemory<byte> body, Func<ConsumerCreateRequest, StreamSettings, Task<object>> handle) =>
         ConsumerCreateRequest.Read(subject, body.Span, out var request)
         ?? (request.Config.Replicas > 1 && streams.Account.ServerCount == 1 ? ApiErrors.StreamReplicasNotSupported : null)
-        ?? await OnStreamAsync(subject.Stream, stream => request.Config switch
-        {
-            var config when !stream.Allows(UseOf(config)) => Task.FromResult<object>(ApiErrors.StreamNotOpen(stream.Phase)),
-            { Direct: true, Sourcing: true, Name: { } name } => PutSourcingAsync(request, name, stream, rights),
-            _ => PutAsync(request, stream, rights),
-        });
+        ?? await OnStreamAsync(subject.Stream, stream =>
+            stream.Allows(UseOf(request.Config)) ? handle(request, stream) : Task.FromResult<object>(ApiErrors.StreamNotOpen(stream.Phase)));
+
+    private Task<object> PutAsync(ApiSubject subject, ReadOnlyMemory<byte> body, WriteRights? rights) => OnCreationAsync(subject, body, (request, stream) =>
+        request.Config is { Direct: true, Sourcing: true, Name: { } name }
+            ? PutSourcingAsync(request, name, stream, rights)
+            : PutAsync(request, stream, rights));
 
     /// <summary>
     /// Serves a server that copies the stream, and that names the same consumer after each interruption. Where acks remove messages the consumer lasts, and
@@ -262,26 +271,31 @@ internal sealed class ConsumerRequests(
     private static bool FitsWorkQueue(ConsumerConfig config, ConsumerConfig? current) =>
         current?.Filters.SequenceEqual(config.Filters) ?? config is { Filters.Count: > 0, AckPolicy: AckPolicy.Explicit, DeliverPolicy: DeliverPolicy.All };
 
-    private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known, WriteRights? rights)
+    /// <summary>Completes and checks a configuration, and changes nothing.</summary>
+    private async Task<Settled> SettleAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known, WriteRights? rights)
     {
         var limits = streams.Account.Narrow(streams.Limits, stream.Replicas);
         var current = known.GetValueOrDefault(request.Config.GivenName ?? "");
         if (SizeRules.Check(request.Config, current) is { } tooLarge)
         {
-            return tooLarge;
+            return new(request.Config, request.Config, request.Config, tooLarge);
         }
 
         var filled = ConsumerMetadataRules.Complete(request, current, stream.Name, policies);
         var completed = request with { Config = await letters.CheckPolicyAsync(request.Config, filled, current, rights) };
-        if ((ConsumerRules.Settle(completed, SettingsCodec.ConfigOf(stream), known, limits, out var config)
-            ?? await CheckMetadataAsync(request.Config, config, current, stream.Name, rights) ?? await RequireLevelAsync(config)) is { } refusal)
+        var error = ConsumerRules.Settle(completed, SettingsCodec.ConfigOf(stream), known, limits, out var config)
+            ?? await CheckMetadataAsync(request.Config, config, current, stream.Name, rights)
+            ?? (current is null && !config.Direct && await IsAtDefaultLimitAsync(stream) ? ApiErrors.MaximumConsumersLimit : null);
+        return new(filled, completed.Config, config, error);
+    }
+
+    private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known, WriteRights? rights)
+    {
+        var current = known.GetValueOrDefault(request.Config.GivenName ?? "");
+        var (filled, completed, config, error) = await SettleAsync(request, stream, known, rights);
+        if ((error ?? await RequireLevelAsync(config)) is { } refusal)
         {
             return refusal;
-        }
-
-        if (current is null && !config.Direct && await IsAtDefaultLimitAsync(stream))
-        {
-            return ApiErrors.MaximumConsumersLimit;
         }
 
         var name = config.GivenName ?? Chance.SecretText(NameCharacters, NameLength);
@@ -300,10 +314,10 @@ internal sealed class ConsumerRequests(
         }
 
         if (change?.Outcome == ConsumerOutcome.Unavailable && current is not null && ConsumerMetadata.KeyWaits(current)
-            && LetterChecks.IsChangedByPolicy(request.Config, completed.Config, current))
+            && LetterChecks.IsChangedByPolicy(request.Config, completed, current))
         {
             // Keys wait for letters in the former stream. The client has not asked for another, so its update goes through without that change.
-            return await PutAsync(request with { Config = LetterChecks.KeepLetters(request.Config, completed.Config, current) }, stream, known, rights);
+            return await PutAsync(request with { Config = LetterChecks.KeepLetters(request.Config, completed, current) }, stream, known, rights);
         }
 
         _configs.Remove((stream.Name, name));
@@ -436,4 +450,10 @@ internal sealed class ConsumerRequests(
         _configs.Set((stream, consumer), (config, found.Channel, time.GetTimestamp()));
         return (config, found.Channel);
     }
+
+    /// <param name="Filled">The request with all values of the policy.</param>
+    /// <param name="Completed">The same without a stream for letters that would refuse them.</param>
+    /// <param name="Config">The configuration to store.</param>
+    /// <param name="Error">The first error; null for none.</param>
+    private sealed record Settled(ConsumerConfig Filled, ConsumerConfig Completed, ConsumerConfig Config, ApiError? Error);
 }

@@ -158,12 +158,18 @@ internal sealed partial class StreamRequests(
     /// <param name="former">For a restore, what counts as the stream's stored configuration.</param>
     public async Task<(StreamConfig Config, ApiError? Error)> SettleAsync(string name, StreamConfig requested, StreamConfig? former = null)
     {
+        var (config, error) = await CompleteAsync(name, requested, former);
+        return (config, error ?? await RequireLevelAsync(config));
+    }
+
+    /// <summary>The part of <see cref="SettleAsync"/> that changes nothing: it puts no format level into force.</summary>
+    private async Task<(StreamConfig Config, ApiError? Error)> CompleteAsync(string name, StreamConfig requested, StreamConfig? former = null)
+    {
         var find = await LookUpAsync(requested);
         var error = StreamRules.Create(name, requested, Limits, out var config, other => (other == name ? former : null) ?? find(other))
             ?? await CheckStorageAsync(config)
             ?? (find(name) is null ? CheckOwnTags(config) : null);
-        error ??= ChannelMetadataKeys.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null;
-        return (config, error ?? await RequireLevelAsync(config));
+        return (config, error ?? (ChannelMetadataKeys.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null));
     }
 
     /// <summary>Refuses a new stream for another cluster. Its request would have gone there, if that cluster were known.</summary>
@@ -229,19 +235,26 @@ internal sealed partial class StreamRequests(
     private async Task<ApiError> RefuseUpdateAsync(string name, StreamConfig requested) =>
         StreamRules.RefuseUpdate(name, requested, Limits, await LookUpAsync(requested));
 
-    private async Task<object> UpdateAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
+    /// <summary>A stream's configuration as it is and as an update would make it, with the first error of that update, if any.</summary>
+    private async Task<(StreamConfig Current, StreamConfig Config, ApiError? Error)> CompleteUpdateAsync(StreamSettings stream, StreamConfig requested)
     {
-        var requested = ApiJson.Read<StreamConfig>(body.Span);
+        var current = ConfigOf(stream, requested);
         if (!stream.IsCapturing && !ChannelMetadataKeys.Captures(requested))
         {
-            return ApiErrors.StreamUpdate($"the stream is a channel of NATS Streaming; \"{ChannelMetadataKeys.Capture}\": \"on\" in its metadata changes that");
+            var reason = $"the stream is a channel of NATS Streaming; \"{ChannelMetadataKeys.Capture}\": \"on\" in its metadata changes that";
+            return (current, requested, ApiErrors.StreamUpdate(reason));
         }
 
-        var current = ConfigOf(stream, requested);
         current = stream.IsCapturing ? current : current with { DenyDelete = false, DenyPurge = false };
         var find = await LookUpAsync(requested);
         var problem = StreamRules.Update(current, requested, Limits, await ReadConsumersAsync(stream, name: null), out var config, find);
-        if ((problem ?? await CheckStorageAsync(config)) is { } error)
+        return (current, config, problem ?? await CheckStorageAsync(config));
+    }
+
+    private async Task<object> UpdateAsync(StreamSettings stream, ReadOnlyMemory<byte> body)
+    {
+        var (current, config, error) = await CompleteUpdateAsync(stream, ApiJson.Read<StreamConfig>(body.Span));
+        if (error is not null)
         {
             return error;
         }

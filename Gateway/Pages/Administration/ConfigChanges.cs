@@ -26,8 +26,8 @@ internal static class ConfigChanges
         return changed;
     }
 
-    /// <summary>Calls <paramref name="update"/> with the whole new configuration, unless nothing changes. A dry run does not check the values.</summary>
-    public static async Task<AdminResult> UpdateAsync(string about, JsonObject info, JsonObject? changes, bool dryRun, Func<JsonObject, Task> update)
+    /// <summary>Calls <paramref name="update"/> with the whole new configuration, unless nothing changes.</summary>
+    public static async Task<AdminResult> UpdateAsync(string about, JsonObject info, JsonObject? changes, Func<JsonObject, Task> update)
     {
         var config = info["config"]!.AsObject();
         var differences = (changes ?? []).Where(change => !JsonNode.DeepEquals(config[change.Key], change.Value))
@@ -38,11 +38,7 @@ internal static class ConfigChanges
             return new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"{about} has these settings already." };
         }
 
-        if (!dryRun)
-        {
-            await update(Apply(config, changes));
-        }
-
+        await update(Apply(config, changes));
         return Done($"{about} changes {string.Join(", ", differences)}.");
     }
 

@@ -53,7 +53,7 @@ internal sealed class ConsumerEndpoints(
     {
         var (stream, name) = (request.Stream, request.Consumer);
         var config = ConfigChanges.Apply(new JsonObject { ["durable_name"] = name, ["ack_policy"] = "explicit" }, request.Config);
-        await (request.DryRun ? jetStream.RequestAsync("STREAM.INFO", stream) : PutAsync(stream, name, config, "create"));
+        await PutAsync(request, config, "create");
         return ConfigChanges.Done(request.DryRun ? $"This would create consumer {name} of {stream}." : $"Consumer {name} of {stream} is created.");
     }
 
@@ -61,12 +61,14 @@ internal sealed class ConsumerEndpoints(
     {
         var (stream, name) = (request.Stream, request.Consumer);
         var info = await jetStream.RequestAsync("CONSUMER.INFO", stream, name);
-        return await ConfigChanges.UpdateAsync(
-            $"Consumer {name} of {stream}", info, request.Config, request.DryRun, config => PutAsync(stream, name, config, "update"));
+        return await ConfigChanges.UpdateAsync($"Consumer {name} of {stream}", info, request.Config, config => PutAsync(request, config, "update"));
     }
 
-    private Task<JsonObject> PutAsync(string stream, string name, JsonObject config, string action) => jetStream.RequestAsync(
-        "CONSUMER.CREATE", stream, name, new JsonObject { ["stream_name"] = ChannelKey.Parse(stream).Name, ["config"] = config, ["action"] = action });
+    private Task<JsonObject> PutAsync(ConsumerRequest request, JsonObject config, string action)
+    {
+        var body = new JsonObject { ["stream_name"] = ChannelKey.Parse(request.Stream).Name, ["config"] = config, ["action"] = action };
+        return jetStream.RequestAsync("CONSUMER.CREATE", request.Stream, request.Consumer, body, request.DryRun);
+    }
 
     public async Task<AdminResult> PauseAsync(PauseConsumerRequest request)
     {

@@ -23,11 +23,8 @@ internal sealed class StreamEndpoints(
     {
         var name = request.Stream;
         var config = ConfigChanges.Apply(new JsonObject { ["name"] = ChannelKey.Parse(name).Name }, request.Config);
-        if (!request.DryRun)
-        {
-            config = (await jetStream.RequestAsync("STREAM.CREATE", name, body: config))["config"]!.AsObject();
-        }
-
+        var answer = await jetStream.RequestAsync("STREAM.CREATE", name, body: config, dryRun: request.DryRun);
+        config = request.DryRun ? config : answer["config"]!.AsObject();
         var stored = config["subjects"] is JsonArray { Count: > 0 } list ? string.Join(", ", list) : null;
         return ConfigChanges.Done(request.DryRun
             ? $"This would create stream {name}{(stored is null ? "" : $", which stores {stored}")}."
@@ -36,9 +33,10 @@ internal sealed class StreamEndpoints(
 
     public async Task<AdminResult> UpdateAsync(StreamConfigRequest request)
     {
-        var info = await jetStream.RequestAsync("STREAM.INFO", request.Stream);
+        var name = request.Stream;
+        var info = await jetStream.RequestAsync("STREAM.INFO", name);
         var result = await ConfigChanges.UpdateAsync(
-            $"Stream {request.Stream}", info, request.Config, request.DryRun, config => jetStream.RequestAsync("STREAM.UPDATE", request.Stream, body: config));
+            $"Stream {name}", info, request.Config, config => jetStream.RequestAsync("STREAM.UPDATE", name, body: config, dryRun: request.DryRun));
         return result with { Warnings = [.. StreamLosses.Of(info, request, time.GetUtcNow())] };
     }
 

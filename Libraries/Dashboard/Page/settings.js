@@ -77,7 +77,7 @@ async function askWithFields(what, hint, text, fields) {
 
 /** Lets the user change a configuration, and sends the settings that differ. */
 export async function edit(what, action, body, config, fields) {
-  let [text, hint] = [JSON.stringify(config, null, 2), "Press Next to see what would change. The server checks the values when you confirm that."];
+  let [text, hint] = [JSON.stringify(config, null, 2), "Press Next to have the values checked, and to see what would change."];
   while ((text = await askWithFields(what, hint, text, fields)) !== null) {
     try {
       const wanted = JSON.parse(text);

@@ -34,6 +34,55 @@ public sealed class StreamAdministrationTests
     }
 
     [Fact]
+    public async Task A_dry_run_is_refused_like_the_change_itself_and_changes_nothing()
+    {
+        using var directory = new TemporaryDirectory();
+        await File.WriteAllTextAsync(directory.File("server.conf"), "jetstream { max_file_store: 1MB }", TestContext.Current.CancellationToken);
+        await using var server = await ServerProcess.StartAsync(
+            new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", directory.File("server.conf")] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await server.AdministerAsync("stream add S --set max_consumers=1");
+        await server.AdministerAsync("stream add JOBS --set retention=\"workqueue\"");
+        await server.AdministerAsync("consumer add S c");
+        await server.AdministerAsync("consumer add JOBS all");
+        var before = await ReadAllAsync();
+
+        string[] refused =
+        [
+            "stream add NEW --max-bytes 2MB", "stream add NEW --subjects S", "stream add NEW --replicas 3", "stream add NEW --set max_mesages=1",
+            "stream add S --subjects other", "stream add s", "stream edit S --max-bytes 2MB", "stream edit S --subjects JOBS",
+            "stream edit S --set storage=\"memory\"", "consumer add S second", "consumer add JOBS second", "consumer add NONE c",
+            "consumer add S c --set max_deliver=3", "consumer edit S c --set deliver_policy=\"new\"", "consumer edit S c --dead-letters NONE",
+        ];
+        foreach (var command in refused)
+        {
+            Assert.Equal(await RefuseAsync(command), await RefuseAsync($"{command} --dry-run"));
+        }
+
+        string[] passed =
+        [
+            "stream add NEW --max-bytes 1KB --set allow_msg_ttl=true", "stream add S --set max_consumers=1", "stream edit S --subjects a",
+            "consumer add S c", "consumer edit S c --dead-letters JOBS",
+        ];
+        foreach (var command in passed)
+        {
+            await server.AdministerAsync($"{command} --dry-run");
+        }
+
+        Assert.Equal(before, await ReadAllAsync());
+
+        Task<string> RefuseAsync(string command) => server.AdministerAsync(command, exitCode: 1);
+
+        async Task<string> ReadAllAsync()
+        {
+            var streams = (await nats.AskJetStreamAsync("STREAM.LIST")).GetProperty("streams").EnumerateArray();
+            var consumers = (await nats.AskJetStreamAsync("CONSUMER.LIST.S")).GetProperty("consumers").EnumerateArray();
+            var level = (await server.GetPageAsync("/bayou/cluster")).GetProperty("level");
+            return $"{level} {string.Join(' ', streams.Concat(consumers).Select(static info => info.GetProperty("config")))}";
+        }
+    }
+
+    [Fact]
     public async Task New_streams_are_created_and_listed_without_elections()
     {
         using var directory = new TemporaryDirectory();

@@ -90,7 +90,7 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
     {
         await FillAsync("ROOMY");
         Assert.DoesNotContain("remove", await RunAsync("stream edit APP/ROOMY --max-msgs 3 --max-bytes 1MB --max-age 1h", "n"), StringComparison.Ordinal);
-        Assert.Contains("remove 3 of its 3", await RunAsync("stream edit APP/ROOMY --set max_age=1000 --dry-run"), StringComparison.Ordinal);
+        await UntilAsync("stream edit APP/ROOMY --max-age 100ms --set duplicate_window=100000000 --dry-run", "remove 3 of its 3");
     }
 
     [Fact]
@@ -118,12 +118,20 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
 
     [Theory]
     [InlineData("LARGE", "max_bytes=536870912000", "to 536870912000 (500 GiB).")]
-    [InlineData("BRIEF", "max_age=30", "to 30ns.")]
     [InlineData("NOTED", """metadata={"kept":"1","owner":"b"}""", "to {owner: b}.")]
     public async Task PreviewOfAnEdit_ShowsASlip(string stream, string change, string shown)
     {
         await RunAsync($$"""stream add APP/{{stream}} --set metadata={"kept":"1","owner":"a"}""");
         Assert.Contains(shown, await RunAsync($"stream edit APP/{stream} --set {change} --dry-run"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task PreviewOfSecondsInPlaceOfNanoseconds_IsRefusedOrShowsThem()
+    {
+        await RunAsync("stream add APP/BRIEF");
+        await RunAsync("consumer add APP/BRIEF hasty");
+        Assert.Contains(">= 100ms", await RunAsync("stream edit APP/BRIEF --set max_age=30 --dry-run", exitCode: 1), StringComparison.Ordinal);
+        Assert.Contains("to 30ns.", await RunAsync("consumer edit APP/BRIEF hasty --set ack_wait=30 --dry-run"), StringComparison.Ordinal);
     }
 
     [Fact]

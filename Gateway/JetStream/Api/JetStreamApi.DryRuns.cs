@@ -1,0 +1,49 @@
+using Bayou.Gateway.JetStream.Events;
+using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Grains.Interfaces;
+using Bayou.Records.Retries;
+
+namespace Bayou.Gateway.JetStream.Api;
+
+/// <summary>Checks an operator's settings without applying them. A dry run never leaves this cluster, since an older one would carry the request out.</summary>
+internal sealed partial class JetStreamApi
+{
+    /// <inheritdoc cref="IStreamAdministration.CheckAsync"/>
+    public async Task<byte[]> CheckAsync(string subject, byte[] body)
+    {
+        var call = new ApiCall(ApiSubject.Prefix + subject, body, static () => null) { IsAudited = false };
+        if (await WaitUntilReadyAsync(RequestDeadline.Left) is not { } timeLeft)
+        {
+            return RefuseEarly(call).Body;
+        }
+
+        var request = ApiSubject.Parse(call.Subject)!.Value;
+        using var deadline = BeginDeadline(request.Operation, timeLeft);
+        try
+        {
+            return ApiAnswer.Write(request.Operation, Check(call, request.Operation) ?? await FindErrorAsync(request, body) ?? (object)new Done());
+        }
+        catch (Exception exception)
+        {
+            return Fail(call, request.Operation, exception).Body;
+        }
+    }
+
+    private async Task<ApiError?> FindErrorAsync(ApiSubject request, byte[] body)
+    {
+        if (FindHome(request.Stream) is not null)
+        {
+            return null;
+        }
+
+        var error = request.Operation switch
+        {
+            ApiOperation.StreamCreate => await Streams.CheckCreationAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
+            ApiOperation.StreamUpdate => await Streams.CheckUpdateAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
+            _ => await Consumers.CheckAsync(request, body),
+        };
+
+        // Another cluster may have the servers that this one lacks.
+        return SuperCluster is not null && request.Operation == ApiOperation.StreamCreate && LacksServers(error?.ErrorCode) ? null : error;
+    }
+}
