@@ -44,8 +44,12 @@ public interface IChannelGrain : IGrainWithStringKey
     /// Removes messages below a sequence, oldest first, but only as many as one log entry covers, so that the channel is not held up. Call it again until the
     /// first sequence reaches the target or stops advancing.
     /// </summary>
+    /// <param name="group">The channel of this name that is meant.</param>
+    /// <param name="before">The target. No message is below 0, so that only looks, in every release.</param>
+    /// <param name="askedBefore">The bound of a purge whose <see cref="ChannelChange.FirstToStay"/> is asked for; null for all messages.</param>
+    /// <param name="askedKeep">The number of messages that such a purge keeps, in place of a bound.</param>
     [Alias("Purge")]
-    Task<ChannelChange> PurgeAsync(ulong group, ulong before);
+    Task<ChannelChange> PurgeAsync(ulong group, ulong before, ulong? askedBefore = null, ulong? askedKeep = null);
 
     /// <summary>
     /// Deletes one message, so that it is no longer delivered. <see cref="ChannelChangeOutcome.Gone"/> if it does not exist,

@@ -30,6 +30,12 @@ public sealed record ChannelChange
 
     /// <summary>Messages that a durable has not acknowledged, and will not be sent any more.</summary>
     [Id(7)] public ulong Skipped { get; init; }
+
+    /// <summary>The messages that a purge or a deletion takes, without the gaps between them; null from a leader before 0.5.0.</summary>
+    [Id(8)] public ulong? Messages { get; init; }
+
+    /// <summary>The oldest sequence that the purge which was asked about leaves; null from a leader before 0.5.0.</summary>
+    [Id(9)] public ulong? FirstToStay { get; init; }
 }
 
 /// <summary>Outcomes of an operator's action on a channel.</summary>

@@ -38,4 +38,8 @@ public sealed record HeldMessages(
     [property: Id(0)] ulong FirstSequence,
     [property: Id(1)] ulong LastSequence,
     [property: Id(2)] IReadOnlyList<SequenceRange> Gaps,
-    [property: Id(3)] ulong Since);
+    [property: Id(3)] ulong Since)
+{
+    /// <summary>The newest message, behind which a stream may have removed others that are not among the gaps; null from a leader before 0.5.0.</summary>
+    [Id(4)] public ulong? Newest { get; init; }
+}

@@ -85,20 +85,20 @@ public sealed partial class ChannelAdministration(
             return refusal;
         }
 
-        // No message is below 0, so this purge only reports the channel's range.
-        var now = await CallAsync(channel, grain => grain.PurgeAsync(group.Value, before: 0));
+        // The target is decided once, so that later messages stay, and a repeated step removes nothing more.
+        var now = await CallAsync(channel, grain => grain.PurgeAsync(group.Value, before: 0, before, keep));
         if (now.Outcome == ChannelChangeOutcome.Gone)
         {
             return await NotFoundAsync(channel);
         }
 
-        var wanted = PurgePlan.FirstToStay(now.FirstSequence, now.LastSequence, now.Lost, before, keep);
+        var wanted = now.FirstToStay ?? PurgePlan.FirstToStay(now.FirstSequence, now.LastSequence, now.Lost, before, keep);
         if (wanted == now.FirstSequence)
         {
             return ChannelAnswers.Unchanged(channel, $"Channel {channel} holds no such messages.");
         }
 
-        var effect = new ChannelEffect { Channel = channel, Messages = wanted - now.FirstSequence, FirstSeq = wanted, LastSeq = now.LastSequence };
+        var effect = new ChannelEffect { Channel = channel, Messages = now.Messages ?? wanted - now.FirstSequence, FirstSeq = wanted, LastSeq = now.LastSequence };
         if (!dryRun)
         {
             var left = await PurgeAsync(channel, group, now.FirstSequence, wanted);

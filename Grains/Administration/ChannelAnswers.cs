@@ -63,7 +63,7 @@ internal static class ChannelAnswers
         var effect = new ChannelEffect
         {
             Channel = channel,
-            Messages = change.LastSequence + 1 - change.FirstSequence,
+            Messages = change.Messages ?? change.LastSequence + 1 - change.FirstSequence,
             Durables = change.Durables,
             Clients = change.Receivers,
         };

@@ -48,7 +48,8 @@ public sealed partial class ClientAdministration(IGrainFactory grains, GatewayDi
             if (await grains.GetGrain<IMonitoringGrain>(0).GetClientAsync(new ClientId(client), withSubscriptions: false) is not { } stats
                 || (!dryRun && !await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(client).CutOffAsync())))
             {
-                return new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Client {client} has no session." };
+                var hint = client.All(char.IsAsciiDigit) ? " A connection is named SERVER_ID:CID, as in the list of clients." : "";
+                return new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Client {client} has no session.{hint}" };
             }
 
             if (!dryRun)

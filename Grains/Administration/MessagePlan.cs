@@ -18,6 +18,6 @@ internal static class MessagePlan
         return Math.Clamp(wanted, held.FirstSequence, held.LastSequence + 1);
     }
 
-    private static ulong Newest(HeldMessages held) =>
-        held.Gaps.Reverse().Aggregate(held.LastSequence, static (last, gap) => gap.First <= last && last <= gap.Last ? gap.First - 1 : last);
+    private static ulong Newest(HeldMessages held) => held.Newest
+        ?? held.Gaps.Reverse().Aggregate(held.LastSequence, static (last, gap) => gap.First <= last && last <= gap.Last ? gap.First - 1 : last);
 }

@@ -2,13 +2,10 @@ using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Administration;
 
-/// <summary>Works out which messages a purge leaves. Pure.</summary>
+/// <summary>Works out which messages a purge leaves, where the channel's leader is of a release before 0.5.0 and does not tell. Pure.</summary>
 internal static class PurgePlan
 {
-    /// <summary>
-    /// The sequence of the oldest message that stays, or the last sequence plus one if none does. It is decided once, so that later messages stay, and a
-    /// retried purge removes nothing more.
-    /// </summary>
+    /// <summary>The sequence of the oldest message that stays, or the last sequence plus one if none does.</summary>
     /// <param name="first">The oldest message; one more than <paramref name="last"/> if there is none.</param>
     /// <param name="last">The newest message.</param>
     /// <param name="lost">Sequences in between that have no message, in order.</param>

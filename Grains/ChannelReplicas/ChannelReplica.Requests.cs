@@ -51,6 +51,9 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     /// <summary>How many committed messages there are, as of a moment ago. Any thread.</summary>
     internal long MessageCount => Committed.Count;
 
+    /// <summary>The same without those that an operator has deleted.</summary>
+    internal long ReadableCount => Committed.ReadableCount;
+
     /// <summary>Bytes of the committed messages, as of a moment ago. Any thread.</summary>
     internal long StoredBytes => Committed.Bytes;
 

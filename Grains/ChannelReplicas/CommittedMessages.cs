@@ -30,6 +30,9 @@ internal sealed class CommittedMessages(TimeProvider time)
 
     public long Count => Volatile.Read(ref _count);
 
+    /// <inheritdoc cref="ChannelStateMachine.ReadableCount"/>
+    public long ReadableCount => Math.Max(0, Count - (long)_deleted.CountIn(new(0, ulong.MaxValue), except: _removed));
+
     public long Bytes => (long)Volatile.Read(ref _bytes);
 
     public bool IsEnded => _isEnded;

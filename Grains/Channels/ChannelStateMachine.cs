@@ -41,8 +41,11 @@ public sealed class ChannelStateMachine
     /// <summary>Messages that an operator took out are counted until they are trimmed; those that were lost are not.</summary>
     public long MessageCount => (long)(LastSequence + 1 - FirstSequence - Lost.Count - Removed.Count);
 
-    /// <summary>The sequence of the newest message that is neither lost nor removed.</summary>
-    public ulong NewestSequence => Lost.LastOutside(Removed.Contains(LastSequence) ? FindLastUnremoved() : LastSequence);
+    /// <summary>The messages that a reader can get, which is the count to show. Limits go by <see cref="MessageCount"/>.</summary>
+    public long ReadableCount => MessageCount - (long)Deleted.CountIn(new(FirstSequence, LastSequence), except: Removed);
+
+    /// <summary>The sequence of the newest message that a reader can get; less than <see cref="FirstSequence"/> if there is none.</summary>
+    public ulong NewestSequence => Math.Min(FindFirstOfNewest(1), LastSequence) is var newest && Holds(newest) ? newest : FirstSequence - 1;
 
     /// <summary>Bytes of the stored messages as <see cref="Accounting"/> reckons them.</summary>
     public ulong Bytes { get; private set; }
@@ -89,8 +92,8 @@ public sealed class ChannelStateMachine
         LastSequence + 1);
 
     /// <summary>
-    /// Messages that an operator deleted one by one. They keep their sequences, and count towards the totals, until a trim passes them. A set that was handed
-    /// out never changes.
+    /// Messages that an operator deleted one by one. They keep their sequences, and count towards the totals, until a trim passes them or they are
+    /// <see cref="Removed"/> too. A set that was handed out never changes.
     /// </summary>
     internal RangeSet Deleted { get; private set; } = new();
 
@@ -117,8 +120,21 @@ public sealed class ChannelStateMachine
     public ulong CountMessages(ulong first, ulong last)
     {
         var range = new SequenceRange(Math.Max(first, FirstSequence), Math.Min(last, LastSequence));
-        return range.First > range.Last ? 0 : range.Last - range.First + 1 - Deleted.CountIn(range) - Lost.CountIn(range)
-            - Removed.CountIn(range.First, range.Last);
+        return range.First > range.Last ? 0 : range.Last - range.First + 1 - Deleted.CountIn(range, except: Removed)
+            - Lost.CountIn(range) - Removed.CountIn(range.First, range.Last);
+    }
+
+    /// <summary>The sequence from which on there are so many messages and no more; <see cref="FirstSequence"/> if there are fewer in all.</summary>
+    public ulong FindFirstOfNewest(ulong count)
+    {
+        // Without gaps the upper bound is the answer, and it is tried first.
+        var (low, high) = (FirstSequence, LastSequence + 1 - Math.Min(count, LastSequence + 1 - FirstSequence));
+        for (var tried = high; low < high; tried = high - ((high - low) / 2))
+        {
+            (low, high) = CountMessages(tried, LastSequence) >= count ? (tried, high) : (low, tried - 1);
+        }
+
+        return low;
     }
 
     public SubscriptionState? Find(ulong number) => _subscriptions.Find(number) ?? _consumers.Find(number);
@@ -423,8 +439,6 @@ public sealed class ChannelStateMachine
             Create(new SubscriptionRecord(consumer) { Number = NextNumber });
         }
     }
-
-    private ulong FindLastUnremoved() => Removed.Ranges().First(range => Removed.NextOutside(range.First) > LastSequence).First - 1;
 
     private void Claim(ulong number) => NextNumber = Math.Max(NextNumber, number + 1);
 

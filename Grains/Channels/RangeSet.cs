@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Storage.Subjects;
 
 namespace Bayou.Grains.Channels;
 
@@ -34,13 +35,14 @@ public sealed class RangeSet
         }
     }
 
-    /// <summary>How many sequences of a range are in the set.</summary>
-    public ulong CountIn(SequenceRange range)
+    /// <summary>How many sequences of a range are in the set, and not in another one.</summary>
+    public ulong CountIn(SequenceRange range, SequenceSet? except = null)
     {
         var count = 0UL;
         for (var index = FirstEndingAtOrAfter(range.First); index < _ranges.Count && _ranges[index].First <= range.Last; index++)
         {
-            count += Math.Min(_ranges[index].Last, range.Last) - Math.Max(_ranges[index].First, range.First) + 1;
+            var (first, last) = (Math.Max(_ranges[index].First, range.First), Math.Min(_ranges[index].Last, range.Last));
+            count += last - first + 1 - (except?.CountIn(first, last) ?? 0);
         }
 
         return count;

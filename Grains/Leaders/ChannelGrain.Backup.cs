@@ -55,7 +55,10 @@ public sealed partial class ChannelGrain
             var gaps = new RangeSet(machine.Deleted);
             machine.Lost.Ranges.ToList().ForEach(gaps.Add);
             return new HeldMessages(
-                machine.FirstSequence, machine.LastSequence, gaps.Ranges, Math.Clamp(found, machine.FirstSequence, machine.LastSequence + 1));
+                machine.FirstSequence, machine.LastSequence, gaps.Ranges, Math.Clamp(found, machine.FirstSequence, machine.LastSequence + 1))
+            {
+                Newest = machine.NewestSequence,
+            };
         });
     });
 

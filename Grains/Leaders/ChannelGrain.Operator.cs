@@ -16,14 +16,21 @@ public sealed partial class ChannelGrain
     /// <summary>Most ranges of deleted messages: each takes 20 bytes in every checkpoint of the channel. Adjacent messages form one range.</summary>
     private const int MaxDeletedRanges = 10_000;
 
-    public Task<ChannelChange> PurgeAsync(ulong group, ulong before) => OperateAsync(group, async channel =>
+    public Task<ChannelChange> PurgeAsync(ulong group, ulong before, ulong? askedBefore = null, ulong? askedKeep = null) => OperateAsync(group, async channel =>
     {
         await channel.PurgeAsync(before);
-        return await channel.QueryAsync(static machine => new ChannelChange
+        return await channel.QueryAsync(machine =>
         {
-            FirstSequence = machine.FirstSequence,
-            LastSequence = machine.LastSequence,
-            Lost = [.. machine.Lost.Ranges],
+            var (first, end) = (machine.FirstSequence, machine.LastSequence + 1);
+            var staying = askedKeep is { } count ? machine.FindFirstOfNewest(count) : Math.Clamp(askedBefore ?? end, first, end);
+            return new ChannelChange
+            {
+                FirstSequence = first,
+                LastSequence = machine.LastSequence,
+                Lost = [.. machine.Lost.Ranges],
+                FirstToStay = staying,
+                Messages = machine.CountMessages(first, staying - 1),
+            };
         });
     });
 
@@ -161,6 +168,7 @@ public sealed partial class ChannelGrain
                 Outcome = withReceivers || receivers.Count == 0 ? ChannelChangeOutcome.Done : ChannelChangeOutcome.InUse,
                 FirstSequence = machine.FirstSequence,
                 LastSequence = machine.LastSequence,
+                Messages = (ulong)machine.ReadableCount,
                 Durables = [.. holdings.Select(static holding => holding.Durable).OfType<DurableKey>().Distinct()],
                 Receivers = receivers,
             });

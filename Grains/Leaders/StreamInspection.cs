@@ -74,14 +74,14 @@ internal static class StreamInspection
         return new StreamStats
         {
             PinnedCount = question.Pin is null ? null : (long)machine.CountMessages(machine.FirstSequence, machine.LastSequence),
-            Messages = machine.MessageCount,
+            Messages = machine.ReadableCount,
             Bytes = machine.Bytes,
             FirstSequence = machine.FirstSequence,
             LastSequence = machine.LastSequence,
             LastTimestamp = machine.NewestTimestamp,
             IsLastTimeOfBatch = machine.LastMessageTimestamp is null,
             ConsumerCount = machine.LastingConsumerCount + deliveries.CountVolatileConsumers(channel.Group),
-            SubjectCount = machine.MessageCount > 0 ? 1 : 0,
+            SubjectCount = machine.ReadableCount > 0 ? 1 : 0,
             RemovedCount = (long)machine.Removed.Count,
             Removed = question.ListsRemoved
                 ? [.. machine.Removed.Ranges().Take(MaxListed).Select(static range => new SequenceRange(range.First, range.Last))]

@@ -118,7 +118,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
         var readers = machine.Subscriptions.Count + machine.Consumers.Count == 0 ? [] : CountReaders(channel, machine, now);
         ordered.UnionWith(machine.Consumers.Where(static reader => reader is { Consumer.OrderBy.Length: > 0, Pending.IsEmpty: false })
             .Where(reader => !(reader.Consumer!.PausedUntil > now)).Select(reader => (channel.Group, reader.Number)));
-        return new ChannelCount(channel.Name.Value, machine.MessageCount, (long)machine.Bytes, machine.FirstSequence, machine.LastSequence, readers)
+        return new ChannelCount(channel.Name.Value, machine.ReadableCount, (long)machine.Bytes, machine.FirstSequence, machine.LastSequence, readers)
         {
             Leader = channel.LeaderName,
             HasQuorum = channel.Replica.ReachesMajority,

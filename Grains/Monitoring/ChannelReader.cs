@@ -18,13 +18,13 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
         var channels = await Task.WhenAll(Find(groups).Select(channel => channel.QueryStatsAsync(machine =>
         (
             machine.SubscriptionCount,
-            machine.MessageCount,
+            machine.ReadableCount,
             Bytes: (long)machine.Bytes,
             Stored: (long)machine.LastSequence,
             Consumers: machine.LastingConsumerCount + deliveries.CountVolatileConsumers(channel.Group)))));
         return new ChannelSums(
             channels.Sum(channel => channel.SubscriptionCount),
-            channels.Sum(channel => channel.MessageCount),
+            channels.Sum(channel => channel.ReadableCount),
             channels.Sum(channel => channel.Bytes))
         {
             // Streams can begin at sequences whose sum overflows. A rate is the difference of two sums, which stays right if they wrap.
@@ -52,7 +52,7 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
         var views = withSubscriptions ? await ViewAsync(await channel.QueryStatsAsync(machine => Summarise(channel, machine, static _ => true))) : [];
         return await channel.QueryStatsAsync(machine => new ChannelStats(
             machine.Name,
-            machine.MessageCount,
+            machine.ReadableCount,
             (long)machine.Bytes,
             machine.LastSequence == 0 ? 0 : machine.FirstSequence,
             machine.LastSequence,

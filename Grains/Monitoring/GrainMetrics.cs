@@ -41,7 +41,7 @@ public sealed class GrainMetrics
             "bayou.streaming.replicas.stopped", () => host.Channels.Count(static channel => channel.IsStopped), "{replica}",
             "Replicas on this server that a fault has stopped.");
         meter.CreateObservableUpDownCounter(
-            "bayou.streaming.messages", () => host.Answered.Sum(static channel => channel.MessageCount), "{message}",
+            "bayou.streaming.messages", () => host.Answered.Sum(static channel => channel.ReadableCount), "{message}",
             "Messages in the streams that this server answers for.");
         meter.CreateObservableUpDownCounter(
             "bayou.streaming.messages.size", () => host.Answered.Sum(static channel => channel.StoredBytes), "By", "Size of these messages.");

@@ -116,7 +116,7 @@ internal sealed class ServerReplicas : IServerReplicas
         StreamOf(channel),
         new StreamStats
         {
-            Messages = machine.MessageCount,
+            Messages = machine.ReadableCount,
             Bytes = machine.Bytes,
             FirstSequence = machine.FirstSequence,
             LastSequence = machine.LastSequence,

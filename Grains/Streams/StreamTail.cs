@@ -246,6 +246,18 @@ internal sealed partial class StreamTail
         return true;
     }
 
+    /// <summary>Removes messages of NATS Streaming, which have no subject of their own, as far as they are still there.</summary>
+    public void RemoveOfChannel(IEnumerable<SequenceRange> ranges)
+    {
+        foreach (var range in ranges)
+        {
+            for (var sequence = range.First; sequence <= range.Last; sequence++)
+            {
+                Remove(_messageSubjects.Default, sequence);
+            }
+        }
+    }
+
     /// <summary>Removes the messages that match a filter: those below a sequence, or all but the newest <c>keep</c>. Returns their number.</summary>
     public ulong Purge(SubjectFilter filter, ulong before, ulong keep)
     {

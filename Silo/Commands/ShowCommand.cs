@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Runtime.CompilerServices;
 using Bayou.Client;
 using NATS.Client.Core;
@@ -46,6 +47,11 @@ internal sealed class ShowCommand
     private async Task<int> ShowAsync(ParseResult parse, NatsConnection nats, CancellationToken cancellation)
     {
         var name = parse.GetValue(_channel)!;
+        if (parse.Tokens.Any(static token => token is { Type: TokenType.Option, Value: "--json" }))
+        {
+            await _console.Errors.WriteLineAsync("This command prints only text. For JSON: bayou channel search --json");
+        }
+
         await using var channels = await _console.OpenChannelsAsync(parse, nats, clientId: null, cancellation);
         if (await channels.IsEmptyAsync(name, cancellation))
         {
@@ -72,30 +78,22 @@ internal sealed class ShowCommand
         }
 
         // A start after the newest message would wait for future messages.
-        if (Choose(parse, newest) is not { } start)
+        if (await ChooseAsync(parse, channels, newest, cancellation) is not { } start)
         {
             await _console.Errors.WriteLineAsync("There are no such messages.");
             return AdminExitCode.Done;
         }
 
-        await foreach (var message in ReadAsync(channels, name, start, cancellation))
+        await foreach (var message in ReadUpToAsync(channels, name, start, newest.Sequence, cancellation))
         {
-            if (message.Sequence <= newest.Sequence)
-            {
-                await _console.Output.WriteLineAsync(SubCommand.Describe(message));
-            }
-
-            if (message.Sequence >= newest.Sequence)
-            {
-                break;
-            }
+            await _console.Output.WriteLineAsync(SubCommand.Describe(message));
         }
 
         return AdminExitCode.Done;
     }
 
     /// <summary>The start position; null if it would lie after the newest message.</summary>
-    private StartPosition? Choose(ParseResult parse, ChannelMessage<byte[]> newest)
+    private async Task<StartPosition?> ChooseAsync(ParseResult parse, ChannelConnection channels, ChannelMessage<byte[]> newest, CancellationToken cancellation)
     {
         if (parse.GetValue(_from) is { } first)
         {
@@ -108,7 +106,49 @@ internal sealed class ShowCommand
         }
 
         var last = parse.GetValue(_last);
-        return last == 0 ? null : StartPosition.AtSequence(newest.Sequence > last ? newest.Sequence - last + 1 : 1);
+        return last == 0 ? null : StartPosition.AtSequence(await FindFirstAsync(channels, parse.GetValue(_channel)!, newest.Sequence, last, cancellation));
+    }
+
+    /// <summary>The first sequence of the newest messages. Deleted ones leave gaps, so it looks ever further back until it has enough.</summary>
+    private static async Task<ulong> FindFirstAsync(ChannelConnection channels, string name, ulong newest, ulong count, CancellationToken cancellation)
+    {
+        const ulong Growth = 16;
+        for (var span = count; count < newest; span = Math.Min(span, (newest / Growth) + 1) * Growth)
+        {
+            var (from, found) = (newest - Math.Min(span, newest) + 1, new Queue<ulong>());
+            await foreach (var message in ReadUpToAsync(channels, name, StartPosition.AtSequence(from), newest, cancellation))
+            {
+                found.Enqueue(message.Sequence);
+                if ((ulong)found.Count > count)
+                {
+                    found.Dequeue();
+                }
+            }
+
+            if ((ulong)found.Count == count || from == 1)
+            {
+                return found.TryPeek(out var first) ? first : from;
+            }
+        }
+
+        return 1;
+    }
+
+    private static async IAsyncEnumerable<ChannelMessage<byte[]>> ReadUpToAsync(
+        ChannelConnection channels, string name, StartPosition start, ulong last, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        await foreach (var message in ReadAsync(channels, name, start, cancellation))
+        {
+            if (message.Sequence <= last)
+            {
+                yield return message;
+            }
+
+            if (message.Sequence >= last)
+            {
+                break;
+            }
+        }
     }
 
     /// <summary>Reads messages until none comes for the time of <c>Silence</c>.</summary>

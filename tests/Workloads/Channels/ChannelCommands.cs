@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Bayou.Workloads.Operators;
 using Bayou.Workloads.Sites;
 
@@ -15,7 +16,7 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
         var channel = random.Pick(channels);
         var sequence = channel.Seen.Count == 0 ? 0 : random.Pick<long>([.. channel.Seen.Keys]);
         var subscriber = random.Pick(subscribers);
-        return random.Next(sequence == 0 ? 3 : 8) switch
+        return random.Next(sequence == 0 ? 3 : 9) switch
         {
             0 => RunAsync(random, random.Pick<string[]>(
                 ["channel", "list"], ["channel", "subscriptions"], ["channel", "subscriptions", "--state", "offline"], ["client", "list"],
@@ -26,6 +27,7 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
             3 => PurgeAsync(random, channel, sequence),
             4 => DeleteMessageAsync(random, channel, sequence),
             5 => ResendAsync(random, channel, sequence),
+            6 => PlanPurgeAsync(random, channel),
             _ => ChangeDurableAsync(random, subscriber),
         };
     }
@@ -57,6 +59,20 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
         if (await RunAsync(random, line, () => channel.Below(before).ForEach(message => channel.Excuse(message, "a purge"))))
         {
             channel.Removed.UnionWith(channel.Seen.Keys.Where(sequence => sequence < before));
+        }
+    }
+
+    /// <summary>Only a dry run, since a purge by number that comes late takes more. What it would leave must be messages, and not their gaps.</summary>
+    private async Task PlanPurgeAsync(Random random, Channel channel)
+    {
+        var (server, gone) = (random.Pick(hands.Site.Servers), channel.Removed.ToList());
+        var keep = Math.Max(1, channel.Seen.Keys.Last() - gone.DefaultIfEmpty().Max() + random.Next(1, 4));
+        string[] line = ["channel", "purge", NameOf(channel), "--keep", $"{keep}", "--dry-run", "--json"];
+        if (Workload.Step($"runs bayou {string.Join(' ', line)}") && await hands.RunAsync(server, line) is { IsDone: true } result
+            && JsonNode.Parse(result.Output)!["effect"] is { } effect && (long?)effect["first_seq"] is { } first && (long?)effect["last_seq"] is { } last
+            && last - first + 1 - gone.Count(sequence => sequence >= first) < keep)
+        {
+            Workload.Ledger.Report("command: channel purge keeps fewer messages than it is asked to", $"{string.Join(' ', line)}: {effect.ToJsonString()}");
         }
     }
 

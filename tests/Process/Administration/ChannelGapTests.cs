@@ -1,0 +1,57 @@
+using System.Text.Json;
+using Bayou.TestKit;
+using Bayou.TestKit.Nats;
+using Bayou.TestKit.Stan;
+using Xunit;
+
+namespace Bayou.ProcessTests.Administration;
+
+/// <summary>A channel of which an operator has deleted single messages. Once it is a stream too, it notes such gaps in another way.</summary>
+[Trait("Stage", "extended")]
+public sealed class ChannelGapTests
+{
+    [Theory, InlineData(0), InlineData(2), InlineData(4), InlineData(null)]
+    public async Task Deleted_messages_are_neither_counted_nor_kept_nor_the_newest(int? deletedBeforeStream)
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(nats, "reader");
+        await (await client.SubscribeAsync("orders", static request => request.DurableName = "work")).CloseAsync();
+        await client.PublishAsync("orders", 1, 9);
+        List<string> commands = [.. ((int[])[8, 2, 9, 6]).Select(static sequence => $"channel delete-message orders {sequence}")];
+        if (deletedBeforeStream is { } place)
+        {
+            commands.Insert(place, """stream edit orders --set metadata={"bayou.capture":"on"} --set deny_purge=false""");
+        }
+
+        foreach (var command in commands)
+        {
+            await server.AdministerAsync(command);
+        }
+
+        Assert.Equal(5, JsonElement.Parse(await server.AdministerAsync("channel list --json")).GetProperty("channels")[0].GetProperty("messages").GetInt32());
+        Assert.Equal(5, (await nats.AskJetStreamAsync("STREAM.INFO.orders")).GetProperty("state").GetProperty("messages").GetInt32());
+        await ExpectAsync("channel delete orders --dry-run", "with 5 messages");
+        await ExpectAsync("channel move-durable orders work --to newest", "goes on with message 7");
+        Assert.Equal("457", await ShowAsync(3));
+
+        await ExpectAsync("channel purge orders --keep 5", "no such messages");
+        await ExpectAsync("channel purge orders --keep 4", "1 message of");
+        Assert.Equal("3457", await ShowAsync(10));
+        await server.AdministerAsync($"{(deletedBeforeStream is null ? "channel" : "stream")} purge orders --keep 2");
+        Assert.Equal("57", await ShowAsync(10));
+
+        await server.AdministerAsync("channel delete-message orders 7");
+        await server.AdministerAsync("channel delete-message orders 5");
+        Assert.Equal((0, "Channel orders is empty.\n"), await Programs.TryAsync(Show(10)));
+
+        async Task ExpectAsync(string command, string text) => Assert.Contains(text, await server.AdministerAsync(command), StringComparison.Ordinal);
+
+        string[] Show(int last) => [ServerProgram.Path, "channel", "show", "orders", "--last", $"{last}", "-s", $"127.0.0.1:{server.Port}"];
+
+        // Each payload is its sequence.
+        async Task<string> ShowAsync(int last) =>
+            string.Concat((await Programs.RunAsync(Show(last))).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line[^1]));
+    }
+}
