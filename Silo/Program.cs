@@ -10,7 +10,7 @@ using Microsoft.Extensions.Hosting.WindowsServices;
 // "help" and "version" also work as words, as in nats-server.
 args = args switch
 {
-    ["help"] => ["-h"],
+    ["help"] or ["help", "help"] => ["-h"],
     ["help", .. var command] => [.. command, "--help"],
     ["version"] => ["-v"],
     _ => args,

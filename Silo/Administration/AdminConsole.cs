@@ -64,7 +64,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
     /// <exception cref="AdminUsageException">The address or the login cannot be read.</exception>
     public AdminClient Connect(ParseResult parse, TimeSpan? usualTimeout = null)
     {
-        var (named, timeout) = (parse.GetValue(_server), parse.GetValue(_timeout) ?? usualTimeout);
+        var (named, timeout) = (parse.GetValue(_server) ?? _login.FindUrl(parse), parse.GetValue(_timeout) ?? usualTimeout);
         try
         {
             if (named is null && !_login.IsChosen(parse))
@@ -75,7 +75,7 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
                 return new AdminClient(local, timeout, outside.Time);
             }
 
-            IAdminConnection connection = named?.Split("://")[0].ToUpperInvariant() is "HTTP" or "HTTPS"
+            IAdminConnection connection = named is not null && ServerUrls.IsMonitoringPort(named)
                 ? new MonitoringPortConnection(new Uri(named), outside.CreateHttpHandler())
                 : new ClientPortConnection(_login.Read(parse, named, timeout));
             return new AdminClient(connection, timeout, outside.Time);

@@ -33,8 +33,8 @@ internal sealed class ClientPortConnection : IAdminConnection
 
     public string Address => _nats.Opts.Url;
 
-    /// <summary>A nats-server with JetStream takes these requests, and answers none.</summary>
-    public string AdviceOnSilence => BehindNats;
+    /// <summary>A monitoring port sends no greeting. A nats-server with JetStream takes these requests, and answers none.</summary>
+    public string AdviceOnSilence => _nats.ServerInfo is null ? "If this is a monitoring port, write http:// before its address." : BehindNats;
 
     public int? MaxRequestBytes => _nats.ServerInfo?.MaxPayload;
 
@@ -48,7 +48,9 @@ internal sealed class ClientPortConnection : IAdminConnection
         {
             throw exception.GetBaseException() is NatsServerException { IsAuthError: true } refused
                 ? new HttpRequestException($"The login was refused: {refused.Error}", inner: null, HttpStatusCode.Unauthorized)
-                : new HttpRequestException(HttpRequestError.ConnectionError, NatsLogin.Explain(exception));
+                : new HttpRequestException(HttpRequestError.ConnectionError, exception.GetBaseException() is TimeoutException
+                    ? $"{NatsLogin.Explain(exception)} {AdviceOnSilence}"
+                    : NatsLogin.Explain(exception));
         }
 
         var first = await AskAsync(operation.Subject, Encoding.UTF8.GetBytes(request), cancellation);

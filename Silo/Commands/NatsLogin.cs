@@ -39,6 +39,9 @@ internal sealed class NatsLogin
         || (Variable(UrlVariable) ?? Variable(ContextVariable)) is not null
         || NatsContext.Read(NatsContext.Folder, name: null) != new NatsContext();
 
+    /// <summary>The server in the environment; null if there is none, or the command line names a context.</summary>
+    public string? FindUrl(ParseResult parse) => parse.GetValue(_context) is null ? Variable(UrlVariable) : null;
+
     /// <summary>Gives the options of a connection to the server that <paramref name="named"/> names, or to the usual one.</summary>
     /// <exception cref="IOException">A context or a file cannot be read.</exception>
     /// <exception cref="FormatException">The address is none.</exception>
@@ -46,7 +49,7 @@ internal sealed class NatsLogin
     {
         // The login of the selected context is not sent to another server that the user has named.
         var contextName = parse.GetValue(_context) ?? Variable(ContextVariable);
-        named ??= parse.GetValue(_context) is null ? Variable(UrlVariable) : null;
+        named ??= FindUrl(parse);
         var context = named is null || contextName is not null ? NatsContext.Read(NatsContext.Folder, contextName) : new NatsContext();
         if ((NatsContext.Given(context.JetstreamDomain) ?? NatsContext.Given(context.JetstreamApiPrefix)) is { } other)
         {
@@ -57,7 +60,9 @@ internal sealed class NatsLogin
         }
 
         var url = named ?? NatsContext.Given(context.Url) ?? DefaultUrl;
-        var servers = ServerUrls.Parse(url) ?? throw new FormatException($"\"{url[(url.LastIndexOf('@') + 1)..]}\" is no address such as {DefaultUrl}.");
+        var servers = ServerUrls.Parse(url) ?? throw new FormatException(ServerUrls.IsMonitoringPort(url)
+            ? $"This command needs the client port, such as {DefaultUrl}, and not the monitoring port."
+            : $"\"{url[(url.LastIndexOf('@') + 1)..]}\" is no address such as {DefaultUrl}.");
         var authorities = NatsContext.Find(parse.GetValue(_authorities) ?? Variable("NATS_CA") ?? context.Ca);
         return new NatsOpts
         {

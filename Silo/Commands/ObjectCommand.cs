@@ -12,8 +12,11 @@ internal sealed class ObjectCommand
 {
     public const string Name = "object";
 
+    private const string StreamPrefix = "OBJ_";
+
     private readonly MessagingConsole _console;
     private readonly Argument<string> _store = new("store") { Description = "The name of an object store" };
+    private readonly Argument<string?> _listed = new("store") { Description = "Lists the objects of this store", DefaultValueFactory = static _ => null };
     private readonly Argument<string> _object = new("name") { Description = "The name of an object" };
     private readonly Argument<string> _file = new("file") { Description = "The file to put" };
     private readonly Option<string?> _givenName = new("--name") { Description = "Name of the object (default: name of the file)", HelpName = "name" };
@@ -24,7 +27,7 @@ internal sealed class ObjectCommand
     public Command Create() => new(Name, "Object stores: list, put and get files")
     {
         Extend(new Command("add", "Create an object store") { _store }, AddAsync),
-        Extend(new Command("list", "List the objects of a store") { Aliases = { "ls" }, Arguments = { _store } }, ListAsync),
+        Extend(new Command("list", "List all stores, or the objects of one") { Aliases = { "ls" }, Arguments = { _listed } }, ListAsync),
         Extend(new Command("put", "Store a file") { _store, _file, _givenName }, PutAsync),
         Extend(new Command("get", "Get an object and check its digest") { _store, _object, _output }, GetAsync),
         Extend(new Command("delete", "Delete an object") { Aliases = { "rm" }, Arguments = { _store, _object }, Options = { _console.Yes } }, DeleteAsync),
@@ -36,11 +39,23 @@ internal sealed class ObjectCommand
         _console.Extend(command).SetAction((parse, cancellation) => _console.ExecuteAsync(
             parse,
             (nats, ending) => _console.ExecuteOnAsync(
-                $"object store {parse.GetValue(_store)}",
-                act(parse, new NatsObjContext(new NatsJSContext(nats)), ending),
+                $"object store {parse.GetValue(_store) ?? parse.GetValue(_listed)}",
+                NameMissingAsync(parse, act(parse, new NatsObjContext(new NatsJSContext(nats)), ending)),
                 isEndless ? CancellationToken.None : cancellation),
             cancellation));
         return command;
+    }
+
+    private async Task<int> NameMissingAsync(ParseResult parse, Task<int> acting)
+    {
+        try
+        {
+            return await acting;
+        }
+        catch (NatsObjNotFoundException)
+        {
+            return await _console.FailAsync($"There is no object {parse.GetValue(_object)} in store {parse.GetValue(_store)}.", AdminExitCode.Refused);
+        }
     }
 
     private async Task<int> AddAsync(ParseResult parse, NatsObjContext stores, CancellationToken cancellation)
@@ -53,7 +68,20 @@ internal sealed class ObjectCommand
 
     private async Task<int> ListAsync(ParseResult parse, NatsObjContext stores, CancellationToken cancellation)
     {
-        var store = await stores.GetObjectStoreAsync(parse.GetValue(_store)!, cancellation);
+        if (parse.GetValue(_listed) is not { } listed)
+        {
+            await foreach (var stream in stores.JetStreamContext.ListStreamNamesAsync("$O.>", cancellation))
+            {
+                if (stream.StartsWith(StreamPrefix, StringComparison.Ordinal))
+                {
+                    await _console.Output.WriteLineAsync(PayloadText.Escape(stream[StreamPrefix.Length..]));
+                }
+            }
+
+            return AdminExitCode.Done;
+        }
+
+        var store = await stores.GetObjectStoreAsync(listed, cancellation);
         var table = new TextTable("NAME", "BYTES", "CHANGED");
         await foreach (var found in store.ListAsync(cancellationToken: cancellation))
         {
@@ -83,15 +111,9 @@ internal sealed class ObjectCommand
     {
         var (bucket, name) = (parse.GetValue(_store)!, parse.GetValue(_object)!);
         var store = await stores.GetObjectStoreAsync(bucket, cancellation);
-        try
-        {
-            await store.GetInfoAsync(name, cancellationToken: cancellation);
-        }
-        catch (NatsObjNotFoundException)
-        {
-            return await _console.FailAsync($"There is no object {name} in store {bucket}.", AdminExitCode.Refused);
-        }
 
+        // An object that is missing must leave the file as it is.
+        await store.GetInfoAsync(name, cancellationToken: cancellation);
         await using Stream target = parse.GetValue(_output) is { } path ? File.Create(path) : new StandardOutput();
 
         // The library never returns after a write of its own has failed, so it gets a target that cannot fail.

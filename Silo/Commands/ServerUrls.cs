@@ -12,6 +12,8 @@ internal sealed partial record ServerUrls(string Addresses, NatsAuthOpts Login)
 {
     private const int DefaultPort = 4222;
 
+    public static bool IsMonitoringPort(string url) => url.Split("://")[0].ToUpperInvariant() is "HTTP" or "HTTPS";
+
     /// <summary>Parses the list; null if a part is not a valid address.</summary>
     public static ServerUrls? Parse(string text)
     {
@@ -24,7 +26,8 @@ internal sealed partial record ServerUrls(string Addresses, NatsAuthOpts Login)
             var rest = schemeEnd < 0 ? url : url[(schemeEnd + 3)..];
             var at = rest.LastIndexOf('@');
             var address = rest[(at + 1)..].Trim().TrimEnd('/');
-            if (!HostPort.TryParse(address, DefaultPort, out var server) || Uri.CheckHostName(server.Host) == UriHostNameType.Unknown)
+            if (scheme.ToUpperInvariant() is not ("NATS" or "TLS" or "WS" or "WSS")
+                || !HostPort.TryParse(address, DefaultPort, out var server) || Uri.CheckHostName(server.Host) == UriHostNameType.Unknown)
             {
                 return null;
             }

@@ -31,11 +31,7 @@ internal sealed class SubCommand
         Description = "With --channel: client id, to which a durable belongs (default: from the durable name)",
         HelpName = "id",
     };
-    private readonly Option<long> _count = new("--count")
-    {
-        Description = "Number of messages after which the command ends",
-        DefaultValueFactory = static _ => long.MaxValue,
-    };
+    private readonly Option<long?> _count = new("--count") { Description = "Number of messages after which the command ends" };
 
     public SubCommand(MessagingConsole console)
     {

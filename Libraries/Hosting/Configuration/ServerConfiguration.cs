@@ -76,7 +76,9 @@ internal static class ServerConfiguration
                 : $"{string.Join('\n', errors)}; \"bayou --help\" lists the flags\n";
         }
 
-        var meant = args[0] == "status" ? "cluster status" : Language.Spelling.Nearest(args[0], HelpText.Commands.Select(static command => command.Name));
+        var names = HelpText.Commands.Select(static command => command.Name).ToList();
+        var meant = args[0] == "status" ? "cluster status"
+            : Language.Spelling.Nearest(args[0], names) ?? names.Find(name => args[0].StartsWith(name, StringComparison.Ordinal));
         var hint = meant is null ? "; \"bayou help\" lists the commands" : Language.Spelling.Hint(meant);
         return $"unknown command \"{args[0]}\"{hint}\n";
     }

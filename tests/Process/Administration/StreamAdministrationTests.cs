@@ -83,6 +83,15 @@ public sealed class StreamAdministrationTests
     }
 
     [Fact]
+    public async Task The_environment_may_name_the_monitoring_port()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        var said = await Programs.RunAsync(["env", $"NATS_URL={server.Monitoring}", ServerProgram.Path, "stream", "add", "S"]);
+        Assert.StartsWith("Stream S is created", said, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task New_streams_are_created_and_listed_without_elections()
     {
         using var directory = new TemporaryDirectory();

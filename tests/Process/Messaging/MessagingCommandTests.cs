@@ -148,6 +148,9 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
     [InlineData("pub", "'pub' needs <subject>")]
     [InlineData("stream lsit", "did you mean list?")]
     [InlineData("consumer list --srot lag", "did you mean --sort?")]
+    [InlineData("publish a b", "did you mean pub?")]
+    [InlineData("pub a b -s http://127.0.0.1:1", "needs the client port")]
+    [InlineData("stream list -s mqtt://127.0.0.1:1", "is no address")]
     public async Task Slip_on_the_command_line_is_named(string line, string expected)
     {
         var (exitCode, output) = await Programs.TryAsync([ServerProgram.Path, .. line.Split(' ')]);

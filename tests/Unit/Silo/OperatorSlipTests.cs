@@ -86,6 +86,25 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
     }
 
     [Fact]
+    public async Task ObjectStore_IsListed_AndItsMissingObjectIsNoOutage()
+    {
+        var server = $"127.0.0.1:{site.Server.Url.Port}";
+        await RunAsync("object add bare", server: server);
+        Assert.Contains("bare", (await RunAsync("object list", server: server)).Split(Environment.NewLine));
+        Assert.StartsWith("There is no object none", await RunAsync("object delete bare none", exitCode: 1, server: server), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task AddressOrClientInAnotherForm_GetsTheRightOne()
+    {
+        Assert.Contains("SERVER_ID:CID", await RunAsync("client close 36"), StringComparison.Ordinal);
+        await using var said = new StringWriter();
+        string[] line = ["stream", "list", "--timeout", "1", "-s", site.Server.Monitoring!.Authority];
+        await AdminCommand.RunAsync(line, said, said, CommandEnvironment.OfProcess());
+        Assert.Contains("write http://", said.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task EditThatRemovesNothing_AsksNothing()
     {
         await FillAsync("ROOMY");
