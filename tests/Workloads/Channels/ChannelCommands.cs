@@ -16,7 +16,7 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
         var channel = random.Pick(channels);
         var sequence = channel.Seen.Count == 0 ? 0 : random.Pick<long>([.. channel.Seen.Keys]);
         var subscriber = random.Pick(subscribers);
-        return random.Next(sequence == 0 ? 3 : 9) switch
+        return random.Next(sequence == 0 ? 3 : 8) switch
         {
             0 => RunAsync(random, random.Pick<string[]>(
                 ["channel", "list"], ["channel", "subscriptions"], ["channel", "subscriptions", "--state", "offline"], ["client", "list"],
@@ -27,7 +27,6 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
             3 => PurgeAsync(random, channel, sequence),
             4 => DeleteMessageAsync(random, channel, sequence),
             5 => ResendAsync(random, channel, sequence),
-            6 => PlanPurgeAsync(random, channel),
             _ => ChangeDurableAsync(random, subscriber),
         };
     }
@@ -62,26 +61,30 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
         }
     }
 
-    /// <summary>Only a dry run, since a purge by number that comes late takes more. What it would leave must be messages, and not their gaps.</summary>
-    private async Task PlanPurgeAsync(Random random, Channel channel)
-    {
-        var (server, gone) = (random.Pick(hands.Site.Servers), channel.Removed.ToList());
-        var keep = Math.Max(1, channel.Seen.Keys.Last() - gone.DefaultIfEmpty().Max() + random.Next(1, 4));
-        string[] line = ["channel", "purge", NameOf(channel), "--keep", $"{keep}", "--dry-run", "--json"];
-        if (Workload.Step($"runs bayou {string.Join(' ', line)}") && await hands.RunAsync(server, line) is { IsDone: true } result
-            && JsonNode.Parse(result.Output)!["effect"] is { } effect && (long?)effect["first_seq"] is { } first && (long?)effect["last_seq"] is { } last
-            && last - first + 1 - gone.Count(sequence => sequence >= first) < keep)
-        {
-            Workload.Ledger.Report("command: channel purge keeps fewer messages than it is asked to", $"{string.Join(' ', line)}: {effect.ToJsonString()}");
-        }
-    }
-
     private async Task DeleteMessageAsync(Random random, Channel channel, long sequence)
     {
         if (await RunAsync(random, ["channel", "delete-message", NameOf(channel), $"{sequence}"], () => channel.Excuse(channel.Seen[sequence], "deleted")))
         {
             channel.Removed.Add(sequence);
+            await CheckKeptAsync(random.Pick(hands.Site.Servers), channel, sequence);
         }
+    }
+
+    /// <summary>A purge by number must keep messages, and not their gaps. It is only a dry run, since one that came late would take more.</summary>
+    private async Task CheckKeptAsync(Server server, Channel channel, long deleted)
+    {
+        var gone = channel.Removed.ToList();
+        if (await PlanAsync(keep: 0) is var (_, end) && end - deleted + 2 is var wanted && await PlanAsync(wanted) is var (first, last)
+            && last - first + 1 - gone.Count(sequence => sequence >= first) < wanted)
+        {
+            Workload.Ledger.Report("command: channel purge keeps fewer messages than it is asked to", $"{NameOf(channel)}: {first} to {last} for {wanted}");
+        }
+
+        async Task<(long First, long Last)?> PlanAsync(long keep) =>
+            await hands.RunAsync(server, ["channel", "purge", NameOf(channel), "--keep", $"{keep}", "--dry-run", "--json"]) is { IsDone: true } result
+            && JsonNode.Parse(result.Output)!["effect"] is { } effect && (long?)effect["first_seq"] is { } from && (long?)effect["last_seq"] is { } to
+                ? (from, to)
+                : null;
     }
 
     /// <summary>A copy would count for a limit, so such a channel gets none.</summary>
