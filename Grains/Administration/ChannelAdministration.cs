@@ -98,7 +98,8 @@ public sealed partial class ChannelAdministration(
             return ChannelAnswers.Unchanged(channel, $"Channel {channel} holds no such messages.");
         }
 
-        var effect = new ChannelEffect { Channel = channel, Messages = now.Messages ?? wanted - now.FirstSequence, FirstSeq = wanted, LastSeq = now.LastSequence };
+        var count = now.Messages ?? wanted - now.FirstSequence;
+        var effect = new ChannelEffect { Channel = channel, Messages = count, FirstSeq = wanted, LastSeq = now.LastSequence };
         if (!dryRun)
         {
             var left = await PurgeAsync(channel, group, now.FirstSequence, wanted);

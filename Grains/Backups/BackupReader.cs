@@ -113,7 +113,7 @@ public sealed class BackupReader
                 }
 
                 LastDigest = _order.Digest;
-                (_order, _channels, _messages) = (null, _channels + 1, _messages + state.MessageCount);
+                (_order, _channels, _messages) = (null, _channels + 1, _messages + state.ReadableCount);
                 return (part, body);
             case BackupPart.End when _order is null:
                 return (part, body);

@@ -58,11 +58,11 @@ internal sealed class CommittedMessages(TimeProvider time)
         return sequence;
     }
 
-    /// <summary>Counts the messages after one sequence and up to another, including those that an operator deleted. Any thread.</summary>
+    /// <summary>Counts the messages after one sequence and up to another. Any thread.</summary>
     public ulong CountBetween(ulong after, ulong until)
     {
         after = Math.Max(after, FirstSequence - 1);
-        return after >= until ? 0 : until - after - _removed.CountIn(after + 1, until);
+        return after >= until ? 0 : until - after - _removed.CountIn(after + 1, until) - _deleted.CountIn(new(after + 1, until), except: _removed);
     }
 
     /// <summary>Calls <paramref name="onNews"/>, which must not block, when messages are stored or removed, until the result is disposed.</summary>

@@ -13,7 +13,8 @@ internal static class MessageLookup
     /// <exception cref="ReplicaUnavailableException">This replica cannot answer now, for example because the message is not committed yet.</exception>
     public static async Task<StoredMessage> FindAsync(ChannelReplica channel, MessageQuery query)
     {
-        while (await SequenceOfAsync(channel, query) is > 0 and var sequence)
+        var gone = 0UL;
+        while (await SequenceOfAsync(channel, query) is > 0 and var sequence && sequence != gone)
         {
             if (!await channel.ReachesAsync(sequence, channel.CommitTimeout))
             {
@@ -38,6 +39,7 @@ internal static class MessageLookup
             }
 
             // The message was removed meanwhile. Search again: a message that replaced it is stored by now.
+            gone = sequence;
         }
 
         return StoredMessage.None;
@@ -68,15 +70,32 @@ internal static class MessageLookup
         var filter = new SubjectFilter(Encoding.UTF8.GetBytes(subject));
         if (channel.Stream is not null)
         {
-            return await channel.QueryStreamAsync(stream =>
-                query.Sequence > 0 ? (stream.Subjects.TryFindNext(filter, query.Sequence - 1, out var next) ? next : 0)
-                : stream.Subjects.TryFindNewest(filter, out var newest, out _) ? newest : 0);
+            return await channel.QueryStreamAsync(stream => query.Sequence > 0 ? FindNext(stream) : FindNewest(stream));
         }
 
         // All messages of a channel of NATS Streaming have the same subject.
         return !filter.Matches(channel.Subjects.Default) ? 0
-            : Existing(query.Sequence > 0 ? channel.NextHeld(query.Sequence) : channel.LastSequence);
+            : query.Sequence > 0 ? Existing(channel.NextHeld(query.Sequence))
+            : await channel.QueryAsync(static machine => machine.NewestSequence);
 
         ulong Existing(ulong sequence) => sequence <= channel.LastSequence ? sequence : 0;
+
+        // The index still has the messages that an operator deleted while the stream was only a channel.
+        ulong FindNext(StreamTail stream)
+        {
+            for (var after = query.Sequence - 1; stream.Subjects.TryFindNext(filter, after, out var next); after = next)
+            {
+                if (!channel.Machine.Deleted.Contains(next))
+                {
+                    return next;
+                }
+            }
+
+            return 0;
+        }
+
+        ulong FindNewest(StreamTail stream) => !stream.Subjects.TryFindNewest(filter, out var newest, out _) ? 0
+            : channel.Machine.Deleted.Contains(newest) ? MessageScans.ListNewest(channel, stream, filter, newest).LastOrDefault()
+            : newest;
     }
 }

@@ -38,22 +38,6 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log)
     /// <summary>Completes when the running removal is applied: one log entry of messages that acks or lowered limits made due. Any thread.</summary>
     public async Task WhenRemovedAsync() => await await channel.Replica.QueryAsync(() => _removal);
 
-    /// <summary>
-    /// As the leader that has just read its stream: removes the messages that an operator deleted while it was only a channel. They are still in its index,
-    /// where a purge or a limit would keep them in place of real ones.
-    /// </summary>
-    public void RemoveDeleted(StreamTail stream)
-    {
-        if (channel.Machine is { Deleted.IsEmpty: false, IsEnded: false } && !channel.Hold.IsResting)
-        {
-            stream.RemoveOfChannel(channel.Machine.Deleted.Ranges);
-            if (channel.TakeRemoved() is { } entry)
-            {
-                channel.Replica.Propose(entry);
-            }
-        }
-    }
-
     /// <summary>As the leader: starts or stops looking for messages that no consumer or copying stream needs, as the retention setting says.</summary>
     public void KeepByInterest(StreamTail stream)
     {

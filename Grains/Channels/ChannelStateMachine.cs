@@ -44,8 +44,8 @@ public sealed class ChannelStateMachine
     /// <summary>The messages that a reader can get, which is the count to show. Limits go by <see cref="MessageCount"/>.</summary>
     public long ReadableCount => MessageCount - (long)Deleted.CountIn(new(FirstSequence, LastSequence), except: Removed);
 
-    /// <summary>The sequence of the newest message that a reader can get; less than <see cref="FirstSequence"/> if there is none.</summary>
-    public ulong NewestSequence => Math.Min(FindFirstOfNewest(1), LastSequence) is var newest && Holds(newest) ? newest : FirstSequence - 1;
+    /// <summary>The sequence of the newest message that a reader can get; 0 if there is none.</summary>
+    public ulong NewestSequence => FindNewest(LastSequence);
 
     /// <summary>Bytes of the stored messages as <see cref="Accounting"/> reckons them.</summary>
     public ulong Bytes { get; private set; }
@@ -124,14 +124,18 @@ public sealed class ChannelStateMachine
             - Lost.CountIn(range) - Removed.CountIn(range.First, range.Last);
     }
 
-    /// <summary>The sequence from which on there are so many messages and no more; <see cref="FirstSequence"/> if there are fewer in all.</summary>
-    public ulong FindFirstOfNewest(ulong count)
+    /// <summary>The newest message up to a sequence; 0 if there is none.</summary>
+    public ulong FindNewest(ulong until) => FindFirstOfNewest(1, until) is var newest && newest <= until && Holds(newest) ? newest : 0;
+
+    /// <summary>The oldest of so many newest messages up to a sequence; <see cref="FirstSequence"/> if there are fewer.</summary>
+    public ulong FindFirstOfNewest(ulong count, ulong until = ulong.MaxValue)
     {
         // Without gaps the upper bound is the answer, and it is tried first.
-        var (low, high) = (FirstSequence, LastSequence + 1 - Math.Min(count, LastSequence + 1 - FirstSequence));
+        var end = Math.Max(FirstSequence, Math.Min(until, LastSequence) + 1);
+        var (low, high) = (FirstSequence, end - Math.Min(count, end - FirstSequence));
         for (var tried = high; low < high; tried = high - ((high - low) / 2))
         {
-            (low, high) = CountMessages(tried, LastSequence) >= count ? (tried, high) : (low, tried - 1);
+            (low, high) = CountMessages(tried, until) >= count ? (tried, high) : (low, tried - 1);
         }
 
         return low;

@@ -246,26 +246,18 @@ internal sealed partial class StreamTail
         return true;
     }
 
-    /// <summary>Removes messages of NATS Streaming, which have no subject of their own, as far as they are still there.</summary>
-    public void RemoveOfChannel(IEnumerable<SequenceRange> ranges)
-    {
-        foreach (var range in ranges)
-        {
-            for (var sequence = range.First; sequence <= range.Last; sequence++)
-            {
-                Remove(_messageSubjects.Default, sequence);
-            }
-        }
-    }
-
     /// <summary>Removes the messages that match a filter: those below a sequence, or all but the newest <c>keep</c>. Returns their number.</summary>
-    public ulong Purge(SubjectFilter filter, ulong before, ulong keep)
+    /// <remarks>The index still has the messages that were <paramref name="deleted"/> while the stream was only a channel. They do not count.</remarks>
+    public ulong Purge(SubjectFilter filter, ulong before, ulong keep, RangeSet? deleted = null)
     {
         var found = _subjects.MatchingMessages(filter, before == 0 ? ulong.MaxValue : before).ToList();
         if (keep > 0)
         {
             found.Sort(static (one, other) => one.Sequence.CompareTo(other.Sequence));
-            found.RemoveRange(found.Count - (int)Math.Min(keep, (ulong)found.Count), (int)Math.Min(keep, (ulong)found.Count));
+            for (; keep > 0 && found is [.., var newest]; found.RemoveAt(found.Count - 1))
+            {
+                keep -= deleted?.Contains(newest.Sequence) == true ? 0UL : 1;
+            }
         }
 
         if (found.Count > 0)
@@ -276,7 +268,7 @@ internal sealed partial class StreamTail
             Matches?.OnRemoving(found);
         }
 
-        return (ulong)found.Count;
+        return (ulong)(found.Count - (deleted is { IsEmpty: false } ? found.Count(one => deleted.Contains(one.Sequence)) : 0));
     }
 
     /// <summary>

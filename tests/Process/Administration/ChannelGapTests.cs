@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
@@ -14,7 +15,7 @@ public sealed class ChannelGapTests
     public async Task Deleted_messages_are_neither_counted_nor_kept_nor_the_newest(int? deletedBeforeStream)
     {
         using var directory = new TemporaryDirectory();
-        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-js"] });
         await using var nats = await NatsConnection.ConnectAsync(server.Port);
         var client = await StanClient.ConnectAsync(nats, "reader");
         await (await client.SubscribeAsync("orders", static request => request.DurableName = "work")).CloseAsync();
@@ -35,6 +36,9 @@ public sealed class ChannelGapTests
         await ExpectAsync("channel delete orders --dry-run", "with 5 messages");
         await ExpectAsync("channel move-durable orders work --to newest", "goes on with message 7");
         Assert.Equal("457", await ShowAsync(3));
+        Assert.Equal((7, 3), (await GetAsync("""{"last_by_subj":"orders"}"""), await GetAsync("""{"seq":2,"next_by_subj":"orders"}""")));
+        Assert.Equal((5, 1), (await CountPendingAsync("all"), await CountPendingAsync("last")));
+        Assert.Contains("messages: 5,", await server.AdministerAsync($"backup {directory.File("all.backup")}"), StringComparison.Ordinal);
 
         await ExpectAsync("channel purge orders --keep 5", "no such messages");
         await ExpectAsync("channel purge orders --keep 4", "1 message of");
@@ -45,6 +49,17 @@ public sealed class ChannelGapTests
         await server.AdministerAsync("channel delete-message orders 7");
         await server.AdministerAsync("channel delete-message orders 5");
         Assert.Equal((0, "Channel orders is empty.\n"), await Programs.TryAsync(Show(10)));
+        Assert.Null(await GetAsync("""{"last_by_subj":"orders"}"""));
+        await server.AdministerAsync("channel purge orders");
+        Assert.Null(await GetAsync("""{"last_by_subj":"orders"}"""));
+
+        async Task<int?> GetAsync(string query) =>
+            JsonElement.Parse((await nats.RequestAsync("$JS.API.STREAM.MSG.GET.orders", Encoding.UTF8.GetBytes(query))).Payload)
+                .TryGetProperty("message", out var message) ? message.GetProperty("seq").GetInt32() : null;
+
+        async Task<int> CountPendingAsync(string policy) => (await nats.AskJetStreamAsync(
+            $"CONSUMER.CREATE.orders.{policy}", $$$"""{"stream_name":"orders","config":{"durable_name":"{{{policy}}}","deliver_policy":"{{{policy}}}"}}"""))
+            .GetProperty("num_pending").GetInt32();
 
         async Task ExpectAsync(string command, string text) => Assert.Contains(text, await server.AdministerAsync(command), StringComparison.Ordinal);
 
