@@ -96,6 +96,9 @@ public static class FormatLevels
     /// <summary>Every leader takes the marks of runs out of a batch. An older one would store them, and show them as reply subjects.</summary>
     public const int RunMarks = 5;
 
+    /// <summary>Checks of a stream that change nothing. They store nothing either, so the level only has to be known to all silos.</summary>
+    public const int DryRuns = 5;
+
     /// <summary>The level from which a leader keeps a consumer's order and its dead letters; that of streams if it has neither.</summary>
     public static int Of(ConsumerSettings consumer) => consumer is { OrderBy: "", DeadLetters: "" } ? Streams : KeysAndLetters;
 

@@ -12,11 +12,12 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     Task<StreamChange> CreateAsync(StreamSettings stream, TimeSpan? timeLeft = null);
 
     /// <summary>
-    /// Says whether enough servers suit the replicas of a stream, and changes nothing. For one that <paramref name="isNew"/>, also whether its name and
-    /// subjects are free and its account may have one more.
+    /// Says whether enough servers suit the replicas of a stream, and changes no stream. For one that <paramref name="isNew"/>, also whether its name and
+    /// subjects are free and its account may have one more. It puts the format level for tags and zones into force, unless it
+    /// <paramref name="isDryRun"/>, which then leaves them unchecked. Silos before 0.5.0 know no dry run.
     /// </summary>
     [Alias("Check")]
-    Task<StreamChange> CheckAsync(StreamSettings stream, bool isNew = false);
+    Task<StreamChange> CheckAsync(StreamSettings stream, bool isNew = false, bool isDryRun = false);
 
     /// <summary>
     /// Changes the settings of the stream of this name. A stream that a loader is filling is changed only by that <paramref name="loader"/>, which names the

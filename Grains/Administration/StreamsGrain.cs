@@ -47,21 +47,28 @@ public sealed partial class StreamsGrain(
         };
     }
 
-    public async Task<StreamChange> CheckAsync(StreamSettings stream, bool isNew = false)
+    public async Task<StreamChange> CheckAsync(StreamSettings stream, bool isNew = false, bool isDryRun = false)
     {
         if (isNew && await FindAsync(stream.Name) is { } existing)
         {
             return new StreamChange(StreamOutcome.Exists, existing);
         }
 
-        if (isNew && await host.CheckNewStreamAsync(stream) is { } refusal)
+        if (isNew && await host.CheckNewStreamAsync(stream, isDryRun) is { } refusal)
         {
             return new StreamChange(refusal.StreamOutcome, Find(refusal.Stream));
         }
 
         var needsTags = stream.Tags is not null && host.Services.Peers.Current.Silos.Count > 1;
-        return (needsTags ? await CheckTagsAsync(stream) : null) ?? await CheckExcludedAsync(stream)
-            ?? new StreamChange(await HasZonesAsync(needsTags ? stream : stream with { Tags = null }) ? StreamOutcome.Done : StreamOutcome.NoZones);
+        if (((needsTags && MayUse(FormatLevels.Placement) ? await CheckTagsAsync(stream) : null) ?? await CheckExcludedAsync(stream)) is { } unmet)
+        {
+            return unmet;
+        }
+
+        var lacksZones = MayUse(FormatLevels.Zones) && !await HasZonesAsync(needsTags ? stream : stream with { Tags = null });
+        return new StreamChange(lacksZones ? StreamOutcome.NoZones : StreamOutcome.Done);
+
+        bool MayUse(int level) => !isDryRun || host.Level >= level;
     }
 
     public async Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null, TimeSpan? timeLeft = null)

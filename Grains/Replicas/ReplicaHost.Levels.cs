@@ -153,10 +153,11 @@ public sealed partial class ReplicaHost
     }
 
     /// <summary>The refusal that the creation of a stream would meet for its name, its subjects or its account's limit; null for none.</summary>
-    internal async Task<MetadataResult?> CheckNewStreamAsync(StreamSettings stream)
+    internal async Task<MetadataResult?> CheckNewStreamAsync(StreamSettings stream, bool isDryRun)
     {
         var quota = Quotas?.QuotaOf(stream.Name, stream.Replicas);
-        return await Metadata.CheckNewStreamAsync(stream, quota) is { } refusal ? Note(stream.Name, quota, refusal) : null;
+        var found = await Metadata.CheckNewStreamAsync(stream, quota);
+        return found is { } refusal && !isDryRun ? Note(stream.Name, quota, refusal) : found;
     }
 
     /// <inheritdoc cref="ReplicationOptions.ZoneTag"/>

@@ -29,21 +29,23 @@ internal sealed partial class JetStreamApi
         }
     }
 
-    private async Task<ApiError?> FindErrorAsync(ApiSubject request, byte[] body)
+    private async Task<ApiError?> FindErrorAsync(ApiSubject request, byte[] body) => FindHome(request.Stream) is not null ? null : request.Operation switch
     {
-        if (FindHome(request.Stream) is not null)
+        ApiOperation.StreamCreate => await CheckCreationAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
+        ApiOperation.StreamUpdate => await Streams.CheckUpdateAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
+        _ => await Consumers.CheckAsync(request, body),
+    };
+
+    /// <summary>Another cluster has its own limits, and may have the servers that this one lacks.</summary>
+    private async Task<ApiError?> CheckCreationAsync(string name, StreamConfig config)
+    {
+        var named = config.Placement?.Cluster;
+        if (SuperCluster is { } cluster && named is not null && named != cluster.Name && cluster.Calls.Knows(named))
         {
             return null;
         }
 
-        var error = request.Operation switch
-        {
-            ApiOperation.StreamCreate => await Streams.CheckCreationAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
-            ApiOperation.StreamUpdate => await Streams.CheckUpdateAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
-            _ => await Consumers.CheckAsync(request, body),
-        };
-
-        // Another cluster may have the servers that this one lacks.
-        return SuperCluster is not null && request.Operation == ApiOperation.StreamCreate && LacksServers(error?.ErrorCode) ? null : error;
+        var error = await Streams.CheckCreationAsync(name, config);
+        return SuperCluster is not null && named is null && LacksServers(error?.ErrorCode) ? null : error;
     }
 }

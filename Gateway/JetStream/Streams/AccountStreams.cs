@@ -178,6 +178,11 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <inheritdoc cref="IStreamsGrain.CheckAsync"/>
     public Task<StreamChange> CheckAsync(StreamSettings stream) => Streams.CheckAsync(stream);
 
+    /// <summary>The same as a dry run, which older servers are not asked for.</summary>
+    public async Task<StreamChange> TryOutAsync(StreamSettings stream, bool isNew) => catalog.KnownLevel < FormatLevels.DryRuns
+        ? new StreamChange(StreamOutcome.Done)
+        : Shown(await LeaderCalls.RetryAsync(time, () => Streams.CheckAsync(WithKeys(stream), isNew, isDryRun: true)));
+
     public async Task<IReadOnlyList<StreamSettings>> ListAsync() =>
         [.. (await Streams.ListAsync()).Where(stream => stream.Allows(StreamUse.Find) && ChannelKey.Parse(stream.Name).Account == Name).Select(Shown)];
 

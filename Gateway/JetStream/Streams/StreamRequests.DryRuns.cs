@@ -1,5 +1,6 @@
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.JetStream.Rules;
+using Bayou.Gateway.JetStream.SuperClusters;
 using Bayou.Grains.Interfaces.Streams;
 
 namespace Bayou.Gateway.JetStream.Streams;
@@ -15,9 +16,10 @@ internal sealed partial class StreamRequests
             return refusal;
         }
 
-        return await account.CheckNewAsync(SettingsCodec.ToSettings(config, ChannelMetadataKeys.ChannelOf(config), created: 0)) switch
+        var settings = SettingsCodec.ToSettings(config, ChannelMetadataKeys.ChannelOf(config), created: 0);
+        return await account.TryOutAsync(settings, isNew: true) switch
         {
-            { Outcome: StreamOutcome.Done } => null,
+            { Outcome: StreamOutcome.Done } => await CheckSubjectsAsync(name, settings.Subjects),
             { Outcome: StreamOutcome.Exists, Stream: { } existing } when StreamRules.Repeats(config, ConfigOf(existing, config)) => null,
             var refused => ErrorOf(refused),
         };
@@ -35,15 +37,28 @@ internal sealed partial class StreamRequests
             return ApiErrors.StreamNotOpen(stream.Phase);
         }
 
-        var (_, config, error) = await UnlessAbsentAsync(stream, () => CompleteUpdateAsync(stream, requested));
-        if (error is not null)
+        var (current, config, error) = await UnlessAbsentAsync(stream, () => CompleteUpdateAsync(stream, requested));
+        if (error is not null || stream.Move is not null)
         {
             return error;
         }
 
-        var subjects = SettingsCodec.ToSettings(config, stream.Channel, stream.Created).Subjects;
-        return (await account.ListAsync()).Any(other => other.IsCapturing && other.Name != name && SubjectNames.Overlap(other.Subjects, subjects))
+        if (FindOtherCluster(config) is { } target && target != current.Placement?.Cluster)
+        {
+            return RefuseMove(account.SuperCluster!, stream, config, target);
+        }
+
+        // Without a named cluster, the stream would move to one that has its tags.
+        var settings = SettingsCodec.ToSettings(config, stream.Channel, stream.Created);
+        return (account.SuperCluster is null || config.Placement?.Cluster is not null)
+            && await account.TryOutAsync(settings, isNew: false) is { Outcome: StreamOutcome.NoServers } unmet
+            ? ErrorOf(unmet)
+            : await CheckSubjectsAsync(name, [.. settings.Subjects.Except(stream.Subjects, StringComparer.Ordinal)]);
+    }
+
+    private async Task<ApiError?> CheckSubjectsAsync(string name, IReadOnlyList<string> subjects) =>
+        (await account.ListAsync()).Any(other => other.IsCapturing && other.Name != name && SubjectNames.Overlap(other.Subjects, subjects))
+        || (!DirectoryEntry.IsRegional(name) && account.Elsewhere.Any(other => other.Name != name && SubjectNames.Overlap(other.Subjects, subjects)))
             ? ApiErrors.StreamSubjectOverlap
             : null;
-    }
 }

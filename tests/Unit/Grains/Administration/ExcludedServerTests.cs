@@ -11,6 +11,20 @@ namespace Bayou.Unit.Grains.Administration;
 public sealed class ExcludedServerTests
 {
     [Fact]
+    public async Task DryRun_PutsNoLevelIntoForce_AndChecksTagsOnceTheyAreInUse()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var (host, stream) = (cluster.Named("s0").Host, ClusterOperator.Settings("NEW", 1) with { Tags = ["ssd"] });
+        var streams = new StreamsGrain(
+            host, null!, new StreamingOptions(), TimeProvider.System, null!, null!, cluster.CallsAt("s0"), NullLogger<StreamsGrain>.Instance);
+
+        Assert.Equal(StreamOutcome.Done, (await streams.CheckAsync(stream, isDryRun: true)).Outcome);
+        Assert.True(host.Level < FormatLevels.Placement);
+        await MemoryCluster.InsistAsync(async () => await host.RequireLevelAsync(FormatLevels.Placement) is null);
+        Assert.Equal(StreamOutcome.NoServers, (await streams.CheckAsync(stream, isDryRun: true)).Outcome);
+    }
+
+    [Fact]
     public async Task Server_KeepsItsReplicasAndGetsNoOthers_AsLongAsItHasTheTag()
     {
         string[] tags = [];
