@@ -92,12 +92,15 @@ internal sealed class ClusterSummarizer
         var replicas = voters.Concat(learners).Concat(leaving).Concat(current).Concat(outgoing).Distinct()
             .Select(replica => DescribeReplica(group, replica, leader, current, outgoing, voters, learners))
             .ToList();
+
+        // The only replica of a group is elected by its first use, and nothing waits for that.
+        var sole = replicas is [{ Voter: true, State: ReplicaState.Ok } only] ? only.NodeId : null;
         return new GroupSummary
         {
             Group = group,
             Channel = channel,
             Stream = StreamChannels.FindStream(channel),
-            Leader = leader is null ? null : _known.NameOf(new ReplicaId(leader.Replica).Silo),
+            Leader = leader is null ? sole : _known.NameOf(new ReplicaId(leader.Replica).Silo),
             Term = leader?.Term,
             Quorum = _known.HasMajority(current) && _known.HasMajority(outgoing)
                 && 2 * replicas.Count(replica => replica is { Voter: true, State: ReplicaState.Stopped }) < current.Count,

@@ -171,7 +171,7 @@ public sealed partial class LiveMigrationAdministration(
         return new AdminResult
         {
             Outcome = AdminOutcome.Done,
-            Message = $"Clients publish here from now on. Channels: {copies.Count}, durables of the other server: {count}.",
+            Message = $"Clients {(dryRun ? "would " : "")}publish here from now on. Channels: {copies.Count}, durables of the other server: {count}.",
             Warnings = warnings,
         };
     }

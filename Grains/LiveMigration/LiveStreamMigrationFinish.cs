@@ -66,7 +66,8 @@ public sealed partial class LiveStreamMigrationFinish(
         {
             Outcome = failures.Count == 0 ? AdminOutcome.Done : AdminOutcome.Refused,
             Message = failures.Count == 0
-                ? $"Clients publish here from now on. Streams: {moves.Length}, consumers: {moves.Sum(static move => move.Handover.Consumers.Length)}."
+                ? $"Clients {(dryRun ? "would " : "")}publish here from now on. "
+                    + $"Streams: {moves.Length}, consumers: {moves.Sum(static move => move.Handover.Consumers.Length)}."
                 : $"The other streams are finished, but not these: {FinishCheck.Name(failures)}.",
             Warnings = warnings,
         };

@@ -4,6 +4,7 @@ using Bayou.Grains.Replicas;
 using Bayou.Replication;
 using Google.Protobuf;
 using Orleans.Concurrency;
+using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.RegionMoves;
 
@@ -11,14 +12,24 @@ namespace Bayou.Grains.RegionMoves;
 [Reentrant]
 [StatelessWorker(1)]
 [GrainType("moves")]
-public sealed class MovesGrain(ReplicaHost host, IGrainFactory grains, IOtherHomes homes, TimeProvider time) : Grain, IMovesGrain
+public sealed partial class MovesGrain(ReplicaHost host, IGrainFactory grains, IOtherHomes homes, TimeProvider time, ILogger<MovesGrain> logger)
+    : Grain, IMovesGrain
 {
     private readonly OldHome _old = new(host, grains, homes, time);
     private readonly NewHome _new = new(host, grains, homes, time);
 
     public Task<StreamChange> BeginAsync(string name, ulong version, StreamMove move) => ChangeAsync(() => _old.BeginAsync(name, version, move));
 
-    public Task<StreamChange> CancelAsync(string name, bool force) => ChangeAsync(() => _old.CancelAsync(name, force));
+    public async Task<StreamChange> CancelAsync(string name, bool force)
+    {
+        var change = await ChangeAsync(() => _old.CancelAsync(name, force));
+        if (change.Outcome == StreamOutcome.Done)
+        {
+            LogCancelled(name);
+        }
+
+        return change;
+    }
 
     public async Task<byte[]> AnswerAsync(string cluster, byte[] request)
     {
@@ -44,4 +55,7 @@ public sealed class MovesGrain(ReplicaHost host, IGrainFactory grains, IOtherHom
             return new StreamChange(StreamOutcome.Unavailable, Reason: exception.Message);
         }
     }
+
+    [LoggerMessage(2466, LogLevel.Information, "Stream {Stream} stays here: its move is cancelled")]
+    private partial void LogCancelled(string stream);
 }

@@ -35,6 +35,12 @@ internal sealed class StreamEndpoints(
     {
         var name = request.Stream;
         var info = await jetStream.RequestAsync("STREAM.INFO", name);
+        if (info["move"]?["cluster"] is { } target)
+        {
+            // A stream that moves shows its old placement. Sent back with another change it would cancel the move, and naming it would seem to change nothing.
+            (info["config"]!["placement"] ??= new JsonObject())["cluster"] = target.DeepClone();
+        }
+
         var result = await ConfigChanges.UpdateAsync(
             $"Stream {name}", info, request.Config, config => jetStream.RequestAsync("STREAM.UPDATE", name, body: config, dryRun: request.DryRun));
         return result with { Warnings = [.. StreamLosses.Of(info, request, time.GetUtcNow())] };

@@ -252,6 +252,52 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
         Assert.Contains("\"seq\":7", (await east.RequestAsync<string, string>("WIDE", "", cancellationToken: Cancellation)).Data, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Command_cancels_a_move_only_by_naming_the_old_home()
+    {
+        await using var east = regions.Connect("east");
+        var server = regions.Servers["east", 0];
+        await east.AskAsync("STREAM.CREATE.STUCK", """{"name":"STUCK","storage":"memory","placement":{"cluster":"east"}}""");
+        for (var count = 0; count < 6; count++)
+        {
+            await east.RequestAsync<byte[], string>("STUCK", new byte[600_000], cancellationToken: Cancellation);
+        }
+
+        await east.PlaceAsync("STUCK", West);
+        Assert.Contains("move", await server.AdministerAsync("stream edit APP/STUCK --max-msgs 99", exitCode: 1), StringComparison.Ordinal);
+        await server.AdministerAsync("""stream edit APP/STUCK --set placement={"cluster":"east"}""");
+        Assert.False((await east.AskAsync("STREAM.INFO.STUCK")).TryGetProperty("move", out _));
+        await server.WaitForLogAsync("APP/STUCK stays here: its move is cancelled");
+    }
+
+    /// <summary>The west has room for only 1 MB in memory.</summary>
+    [Fact]
+    public async Task Dry_run_refuses_what_no_region_would_take_and_nothing_else()
+    {
+        var server = regions.Servers["west", 0];
+        await server.AdministerAsync("stream add APP/NEAR");
+        await server.AdministerAsync("""stream add APP/FAR --set placement={"cluster":"east"}""");
+        const string Large = "stream add APP/NEW --max-bytes 5MB --set storage=\"memory\"";
+        string[] passed = [Large, Large + """ --set placement={"cluster":"east"}""", """stream edit APP/NEAR --set placement={"tags":["inland"]}"""];
+        string[] refused =
+        [
+            Large + """ --set placement={"cluster":"west"}""", """stream add APP/NEW --set placement={"cluster":"wset"}""", "stream add APP/NEW --subjects FAR",
+            "stream edit APP/NEAR --subjects FAR", """stream edit APP/NEAR --max-msgs 1 --set placement={"cluster":"east"}""",
+        ];
+        foreach (var command in refused)
+        {
+            Assert.Equal(await server.AdministerAsync(command, exitCode: 1), await server.AdministerAsync($"{command} --dry-run", exitCode: 1));
+        }
+
+        foreach (var command in passed)
+        {
+            await server.AdministerAsync($"{command} --dry-run");
+        }
+
+        // A duplicate window beyond this region's limit.
+        await server.AdministerAsync("""stream add APP/NEW --set duplicate_window=7200000000000 --set placement={"cluster":"east"} --dry-run""");
+    }
+
     [Theory]
     [InlineData("""{"name":"A"}""", """{"name":"A","placement":{"cluster":"south"}}""", 10005)]
     [InlineData("""{"name":"B"}""", """{"name":"B","placement":{"cluster":"west"},"max_msgs":5}""", 10069)]
@@ -282,15 +328,16 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
 
         public NatsConnection Connect(string region, string user = "app") => Traffic.Connect($"nats://127.0.0.1:{Servers[region, 0].Port}", user);
 
-        public async ValueTask InitializeAsync() => Servers = await Regions.StartAsync(Plan("east", "inland", "1GB"), Plan("west", "coast", "1MB"));
+        public async ValueTask InitializeAsync() =>
+            Servers = await Regions.StartAsync(Plan("east", "inland", "1GB", "24h"), Plan("west", "coast", "1MB", "1h"));
 
         public ValueTask DisposeAsync() => Servers.DisposeAsync();
 
-        private static RegionPlan Plan(string name, string tag, string room) => new(name)
+        private static RegionPlan Plan(string name, string tag, string room, string window) => new(name)
         {
             Settings = $$"""
                 server_tags: [{{tag}}]
-                jetstream { store_dir: js, max_memory_store: {{room}}, key: "the key of the {{name}}" }
+                jetstream { store_dir: js, max_memory_store: {{room}}, key: "the key of the {{name}}", limits { duplicate_window: "{{window}}" } }
                 system_account: SYS
                 accounts {
                   APP { jetstream: enabled, users: [{ user: app, password: app }] }

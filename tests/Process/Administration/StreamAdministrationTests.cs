@@ -101,6 +101,9 @@ public sealed class StreamAdministrationTests
         await nats.AskJetStreamAsync("STREAM.CREATE.BLANK", """{"name":"BLANK"}""");
         await nats.AskJetStreamAsync("STREAM.CREATE.LATE", """{"name":"LATE","first_seq":100}""");
         await nats.RequestAsync("USED", "x"u8);
+        var listed = (await server.GetPageAsync("/bayou/streams")).GetProperty("streams").EnumerateArray();
+        Assert.All(listed, static stream => Assert.NotNull(stream.GetProperty("leader").GetString()));
+        Assert.Equal(0, (await server.GetPageAsync("/bayou/cluster")).GetProperty("groups").GetProperty("without_leader").GetInt32());
 
         var states = (await nats.AskJetStreamAsync("STREAM.LIST")).GetProperty("streams").EnumerateArray().Select(static info => info.GetProperty("state"));
         Assert.Equal(

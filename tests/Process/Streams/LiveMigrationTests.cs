@@ -67,6 +67,7 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         Assert.Contains("would leave out: A/ORDERS", (await MirrorAsync(server, "finish", "--stream", "A/ALL")).Output, StringComparison.Ordinal);
         Assert.Equal((0, "Clients publish here from now on. Streams: 1, consumers: 0.\n"), await MirrorAsync(server, "finish", "--stream", "B/ORDERS"));
         Assert.Equal(2, (await hereB.PublishAsync("ORDERS.x", "8")).GetProperty("seq").GetInt32());
+        Assert.Contains("Clients would publish here", (await MirrorAsync(server, "finish", "--dry-run")).Item2, StringComparison.Ordinal);
         Assert.Equal((0, "Clients publish here from now on. Streams: 6, consumers: 2.\n"), await MirrorAsync(server, "finish"));
 
         Assert.True((await here.PublishAsync("ORDERS.x", "6", "NATS/1.0\r\nNats-Msg-Id: six\r\n\r\n")).GetProperty("duplicate").GetBoolean());

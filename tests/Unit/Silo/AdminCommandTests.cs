@@ -104,7 +104,7 @@ public sealed class AdminCommandTests
     [InlineData("stream list", "http", "No answer within 600 seconds.\n")]
     [InlineData("cluster drain a", "http", "No answer within 600 seconds.\n")]
     [InlineData("cluster remove a --yes", "http", "No answer within 600 seconds.\n")]
-    [InlineData("stream list", "nats", "No answer within 600 seconds. A nats-server does not answer this command.")]
+    [InlineData("stream list", "nats", "No answer within 600 seconds. If this is a monitoring port, write http://")]
     public async Task ServerThatStaysSilent_IsReportedWithTheTimeWaited(string line, string scheme, string expected)
     {
         using var silent = new TcpListener(IPAddress.Loopback, port: 0);
