@@ -43,7 +43,7 @@ public sealed class GatewayMetrics
             "Remotes that are not connected.");
         meter.CreateObservableCounter(
             "bayou.gateway.leaves.dropped", () => leaves?.Registry.DroppedCount ?? 0, "{message}",
-            "Messages for a leaf or hub that found its line full, or were too large for it.");
+            "Messages for a leaf or hub that found its connection full, or were too large for it.");
         meter.CreateObservableCounter(
             "bayou.gateway.leaves.forwarded", () => leaves?.Registry.ForwardedCount ?? 0, "{message}", "Messages of outboxes that a hub has stored.");
         meter.CreateObservableCounter(
@@ -53,14 +53,15 @@ public sealed class GatewayMetrics
             "Remotes that are connected, but do not store the next message of their outbox.");
         meter.CreateObservableGauge(
             "bayou.gateway.clusters.connected", () => OfClusters(static cluster => cluster.IsInReach ? 1 : 0), "{connection}",
-            "1 if this server has a connection to the other cluster that an attribute names, else 0.");
+            "1 if this server is connected to the cluster in the label, else 0.");
         meter.CreateObservableGauge(
             "bayou.gateway.clusters.rtt", () => OfClusters(static cluster => cluster.RoundTripTime.TotalSeconds), "s",
-            "Round trip of that line; 0 without one.");
+            "Round trip to another cluster; 0 without a connection.");
         meter.CreateObservableGauge(
-            "bayou.gateway.clusters.pending", () => OfClusters(static cluster => cluster.PendingBytes), "By", "Bytes that wait for that line.");
+            "bayou.gateway.clusters.pending", () => OfClusters(static cluster => cluster.PendingBytes), "By", "Bytes that wait for another cluster.");
         meter.CreateObservableCounter(
-            "bayou.gateway.clusters.dropped", () => OfClusters(static cluster => cluster.DroppedCount), "{message}", "Messages that found that line full.");
+            "bayou.gateway.clusters.dropped", () => OfClusters(static cluster => cluster.DroppedCount), "{message}",
+            "Messages for another cluster that were dropped because its connection was full.");
         meter.CreateObservableCounter(
             "bayou.gateway.messages.received", () => registry.GetTotals().InMessageCount, "{message}", "Messages from clients and other servers.");
         meter.CreateObservableCounter("bayou.gateway.messages.sent", () => registry.GetTotals().OutMessageCount, "{message}",

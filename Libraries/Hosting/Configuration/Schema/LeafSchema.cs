@@ -13,20 +13,23 @@ internal static class LeafSchema
         string? User = null, string? Password = null, string? Key = null, string? Account = null, bool NeedsProxy = false, TimeSpan Timeout = default,
         IReadOnlyList<Login>? Users = null, AccountLimits? Limits = null);
 
+    private const string Logins = "Gateway.Leaves.Users";
+    private const string LoginsName = "leafnodes users";
+
     private static readonly Version OldestMinimum = new(2, 8, 0);
 
     private static readonly ConfigOption<Login>[] OfUser =
     [
         Option.String<Login>("user", (l, value) => l with { User = value }).Or("username")
-            .Means("User name that a leaf must send."),
+            .Means("User name that a leaf must send.").Reloads(Logins, LoginsName),
         Option.String<Login>("password", (l, value) => l with { Password = value }).Or("pass")
-            .Means("Password of that user, plain or as a bcrypt hash.").Secret(),
+            .Means("Password of that user, plain or as a bcrypt hash.").Secret().Reloads(Logins, LoginsName),
         Option.String<Login>("account", (l, value) => l with { Account = value.Length == 0 ? null : value })
-            .Means("Account that such a leaf joins. Default: the global account."),
+            .Means("Account that such a leaf joins. Default: the global account.").Reloads(Logins, LoginsName),
         Option.Block<Login>("limits", UserSchema.Limits, (l, entry, reader) => l with { Limits = UserSchema.ReadLimits(entry, reader) })
-            .Means("[Limits of that user](../operate/users.md#limits)."),
+            .Means("[Limits of that user](../operate/users.md#limits).").Reloads(Logins, LoginsName),
         Option.Boolean<Login>("proxy_required", (l, value) => l with { NeedsProxy = value })
-            .Means("The leaf must come through one of the `proxies`.", "false"),
+            .Means("The leaf must come through one of the `proxies`.", "false").Reloads(Logins, LoginsName),
     ];
 
     private static readonly OptionSchema<Login> UserKeys = new(OfUser);
@@ -35,7 +38,7 @@ internal static class LeafSchema
     [
         .. OfUser,
         Option.Checked<Login>("nkey", OptionType.String, SetKey)
-            .Means("Public key `U…` instead of a name and password."),
+            .Means("Public key `U…` instead of a name and password.").Reloads(Logins, LoginsName),
         new ConfigOption<Login>
         {
             Name = "users",
@@ -43,7 +46,7 @@ internal static class LeafSchema
             Children = UserKeys,
             Apply = (l, entry, reader) => l with { Users = [.. reader.ReadList(UserKeys, entry, new Login(), "user and password")] },
         }
-            .Means("List of users, a block each. Excludes `user` and `nkey`.").Reloads("Gateway.Leaves.Users", "leafnodes users"),
+            .Means("List of users, a block each. Excludes `user` and `nkey`.").Reloads(Logins, LoginsName),
         Option.Seconds<Login>("timeout", (l, value) => l with { Timeout = value })
             .Means("Seconds that a leaf has to log in.", "10").Reloads("Gateway.Leaves.AuthTimeout", "leafnodes timeout"),
     ]);

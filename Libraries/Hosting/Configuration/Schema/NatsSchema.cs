@@ -113,8 +113,8 @@ internal static class NatsSchema
             .Means("Log debugging output.", "false").Reloads("Logging.Debug"),
         Option.Boolean<ServerOptions>("trace", SetTrace)
             .Means("Log every protocol operation of every client.", "false").Reloads("Gateway.Trace").Reloads("Logging.Trace"),
-        Option.Checked<ServerOptions>("trace_verbose", OptionType.Boolean, SetTraceVerbose)
-            .Means("The same as `trace`, also in a reload. The system account, which nats-server adds here, is not traced.", "false"),
+        Option.Boolean<ServerOptions>("trace_verbose", SetTrace)
+            .Means("The same as `trace`. The system account, which nats-server adds here, is not traced.", "false").Reloads("Gateway.Trace"),
         Gateway<int>("max_traced_msg_len", Option.Int32, (g, value) => g with { MaxTracedMessageBytes = Math.Max(value, 0) })
             .Means("Bytes of a payload that `trace` shows; 0 is all of them.", "0").Reloads("Gateway.MaxTracedMessageBytes"),
         Gateway<bool>("trace_headers", Option.Boolean, (g, value) => g with { TracesHeadersOnly = value })
@@ -209,17 +209,6 @@ internal static class NatsSchema
         Gateway = options.Gateway with { Trace = value },
         Logging = options.Logging with { Trace = value },
     };
-
-    /// <summary>Tracing works; that it also covers the system account does not yet.</summary>
-    private static ServerOptions SetTraceVerbose(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
-    {
-        if (value is true)
-        {
-            reader.AddWithoutEffect(entry);
-        }
-
-        return SetTrace(options, value is true);
-    }
 
     private static int ClientPort(int port) => port switch { 0 => Default.Port, -1 => 0, _ => port };
 
