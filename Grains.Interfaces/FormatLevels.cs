@@ -96,6 +96,9 @@ public static class FormatLevels
     /// <summary>Every leader takes the marks of runs out of a batch. An older one would store them, and show them as reply subjects.</summary>
     public const int RunMarks = 5;
 
+    /// <summary>A stream removes the messages that were deleted while it was only a channel. Earlier versions subtract those from a count twice.</summary>
+    public const int RemovedTwice = 5;
+
     /// <summary>Checks of a stream that change nothing. They store nothing either, so the level only has to be known to all silos.</summary>
     public const int DryRuns = 5;
 

@@ -199,6 +199,9 @@ public sealed record StreamStats
     /// <summary>The messages that a reader of <see cref="StreamQuestion.Pin"/> must get; null without a pin, and from an older server.</summary>
     [Id(33)] public long? PinnedCount { get; init; }
 
+    /// <summary>Whether messages that an operator has deleted from a channel still count against its limits; false from an older server.</summary>
+    [Id(34)] public bool HasDeleted { get; init; }
+
     /// <summary>Null unless the stream moves to another cluster, and that cluster has been asked.</summary>
     [Id(40)] public MoveProgress? Move { get; init; }
 }

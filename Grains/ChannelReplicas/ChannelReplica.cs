@@ -64,7 +64,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
         Waiting = new WaitingProposals(this);
         TailReader = new StreamTailReader(this, _log, services);
         Trims = new ChannelTrims(this, services);
-        Removals = new StreamRemovals(this, _log);
+        Removals = new StreamRemovals(this, _log, services);
         Compaction = new ChannelCompaction(this, _log, services);
         Timers = new TimerTurns(this, services);
         Hold = new MoveHold(this);
@@ -204,6 +204,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
             if (tail.Stream is { } known)
             {
                 known.Settings = stream;
+                Removals.RemoveDeleted(known);
                 Removals.KeepByInterest(known);
                 Removals.RemoveDone();
             }

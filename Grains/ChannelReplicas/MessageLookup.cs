@@ -70,7 +70,9 @@ internal static class MessageLookup
         var filter = new SubjectFilter(Encoding.UTF8.GetBytes(subject));
         if (channel.Stream is not null)
         {
-            return await channel.QueryStreamAsync(stream => query.Sequence > 0 ? FindNext(stream) : FindNewest(stream));
+            return await channel.QueryStreamAsync(stream =>
+                query.Sequence > 0 ? (stream.Subjects.TryFindNext(filter, query.Sequence - 1, out var next) ? next : 0)
+                : stream.Subjects.TryFindNewest(filter, out var newest, out _) ? newest : 0);
         }
 
         // All messages of a channel of NATS Streaming have the same subject.
@@ -79,23 +81,5 @@ internal static class MessageLookup
             : await channel.QueryAsync(static machine => machine.NewestSequence);
 
         ulong Existing(ulong sequence) => sequence <= channel.LastSequence ? sequence : 0;
-
-        // The index still has the messages that an operator deleted while the stream was only a channel.
-        ulong FindNext(StreamTail stream)
-        {
-            for (var after = query.Sequence - 1; stream.Subjects.TryFindNext(filter, after, out var next); after = next)
-            {
-                if (!channel.Machine.Deleted.Contains(next))
-                {
-                    return next;
-                }
-            }
-
-            return 0;
-        }
-
-        ulong FindNewest(StreamTail stream) => !stream.Subjects.TryFindNewest(filter, out var newest, out _) ? 0
-            : channel.Machine.Deleted.Contains(newest) ? MessageScans.ListNewest(channel, stream, filter, newest).LastOrDefault()
-            : newest;
     }
 }

@@ -58,21 +58,8 @@ internal static class MessageScans
 
     /// <summary>The newest message up to a sequence of each matching subject, ascending. A NATS Streaming channel has one subject.</summary>
     public static async Task<List<ulong>> ListNewestAsync(ChannelReplica channel, SubjectFilter filter, ulong until, int maxCount = int.MaxValue) =>
-        channel.Stream is not null ? await channel.QueryStreamAsync(stream => ListNewest(channel, stream, filter, until, maxCount))
+        channel.Stream is not null ? await channel.QueryStreamAsync(stream => stream.Subjects.ListNewest(filter, until, maxCount))
         : await channel.QueryAsync(machine => machine.FindNewest(until)) is > 0 and var only ? [only] : [];
-
-    /// <summary>On the worker. The index still has the messages that an operator deleted while the stream was only a channel, all under one subject.</summary>
-    public static List<ulong> ListNewest(ChannelReplica channel, StreamTail stream, SubjectFilter filter, ulong until, int maxCount = int.MaxValue)
-    {
-        var (newest, deleted) = (stream.Subjects.ListNewest(filter, until, maxCount), channel.Machine.Deleted);
-        while (!deleted.IsEmpty && newest.Find(deleted.Contains) is > 0 and var gone)
-        {
-            var older = stream.Subjects.ListNewest(new SubjectFilter(channel.Subjects.Default.ToArray()), deleted.LastOutside(gone));
-            newest = [.. newest.Union(older).Where(sequence => sequence != gone).Order()];
-        }
-
-        return newest;
-    }
 
     private static async Task<ScanPage> ReadNewestAsync(ChannelReplica channel, MessageScan scan, SubjectFilter filter)
     {
@@ -97,7 +84,7 @@ internal static class MessageScans
     {
         var (read, last, tail) = await channel.QueryStreamAsync(stream =>
         {
-            var newest = ListNewest(channel, stream, filter, limit, MaxListed);
+            var newest = stream.Subjects.ListNewest(filter, limit, MaxListed);
             if (newest.Count is 0 or > MessageScan.MaxSubjects)
             {
                 return (new ScanPage([], 0, AreTooMany: newest.Count > 0), 0UL, stream);

@@ -1,4 +1,5 @@
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Replication;
@@ -9,7 +10,7 @@ namespace Bayou.Grains.ChannelReplicas;
 /// <summary>
 /// The leader's removal of messages that no consumer or copying stream needs any more, or that are over the limit of their subject. One proposal at a time.
 /// </summary>
-internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log)
+internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, ReplicaServices services)
 {
     private Task _removal = Task.CompletedTask;
     private bool _isRemoving;
@@ -37,6 +38,22 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log)
 
     /// <summary>Completes when the running removal is applied: one log entry of messages that acks or lowered limits made due. Any thread.</summary>
     public async Task WhenRemovedAsync() => await await channel.Replica.QueryAsync(() => _removal);
+
+    /// <summary>
+    /// As the leader: removes the messages that an operator deleted while the stream was only a channel. They are still in its index, where they would be
+    /// counted, and a limit would keep them in place of real ones.
+    /// </summary>
+    public void RemoveDeleted(StreamTail stream)
+    {
+        if (channel.Machine is { Deleted.IsEmpty: false, IsEnded: false } && !channel.Hold.IsResting && services.Level.InForce >= FormatLevels.RemovedTwice)
+        {
+            stream.RemoveOfChannel(channel.Machine.Deleted.Ranges);
+            if (channel.TakeRemoved() is { } entry)
+            {
+                channel.Replica.Propose(entry);
+            }
+        }
+    }
 
     /// <summary>As the leader: starts or stops looking for messages that no consumer or copying stream needs, as the retention setting says.</summary>
     public void KeepByInterest(StreamTail stream)

@@ -246,8 +246,20 @@ internal sealed partial class StreamTail
         return true;
     }
 
+    /// <summary>Removes messages of NATS Streaming, which have no subject of their own, as far as they are still there.</summary>
+    public void RemoveOfChannel(IEnumerable<SequenceRange> ranges)
+    {
+        foreach (var range in ranges)
+        {
+            for (var sequence = range.First; sequence <= range.Last; sequence++)
+            {
+                Remove(_messageSubjects.Default, sequence);
+            }
+        }
+    }
+
     /// <summary>Removes the messages that match a filter: those below a sequence, or all but the newest <c>keep</c>. Returns their number.</summary>
-    /// <remarks>The index still has the messages that were <paramref name="deleted"/> while the stream was only a channel. They do not count.</remarks>
+    /// <remarks>A channel that became a stream before 0.5.0 may still have <paramref name="deleted"/> messages in its index. They do not count.</remarks>
     public ulong Purge(SubjectFilter filter, ulong before, ulong keep, RangeSet? deleted = null)
     {
         var found = _subjects.MatchingMessages(filter, before == 0 ? ulong.MaxValue : before).ToList();

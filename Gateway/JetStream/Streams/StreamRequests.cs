@@ -193,6 +193,12 @@ internal sealed partial class StreamRequests(
         : isPromoted || FeatureRules.NeedsCurrentLevel(config) ? await account.RequireCurrentLevelAsync()
         : null;
 
+    /// <summary>With that level the leader removes a channel's deleted messages, before it applies the new limits of the stream.</summary>
+    private async Task<ApiError?> RequireLevelForDeletedAsync(StreamSettings stream) =>
+        ChannelMetadataKeys.HasChannel(stream) && await InspectAsync(stream, new StreamQuestion()) is { HasDeleted: true }
+            ? await account.RequireLevelAsync(FormatLevels.RemovedTwice)
+            : null;
+
     /// <summary>A stream's configuration, to be compared with a requested one. Features that an earlier version has dropped count as requested.</summary>
     private static StreamConfig ConfigOf(StreamSettings stream, StreamConfig requested) =>
         SettingsCodec.LacksFeatures(stream) ? FeatureRules.WithFeaturesOf(SettingsCodec.ConfigOf(stream), requested) : SettingsCodec.ConfigOf(stream);
@@ -275,7 +281,7 @@ internal sealed partial class StreamRequests(
         }
 
         var isPromoted = stream.IsPromoted || (current.Mirror is not null && config.Mirror is null);
-        if (await RequireLevelAsync(config, isPromoted) is { } obstacle)
+        if ((await RequireLevelAsync(config, isPromoted) ?? await RequireLevelForDeletedAsync(stream)) is { } obstacle)
         {
             return obstacle;
         }

@@ -23,7 +23,9 @@ public sealed class ChannelGapTests
         List<string> commands = [.. ((int[])[8, 2, 9, 6]).Select(static sequence => $"channel delete-message orders {sequence}")];
         if (deletedBeforeStream is { } place)
         {
-            commands.Insert(place, """stream edit orders --set metadata={"bayou.capture":"on"} --set deny_purge=false""");
+            // A limit that holds exactly the messages that are left.
+            var limit = $" --max-msgs {9 - place}";
+            commands.Insert(place, """stream edit orders --set metadata={"bayou.capture":"on"} --set deny_purge=false""" + limit);
         }
 
         foreach (var command in commands)
@@ -33,6 +35,7 @@ public sealed class ChannelGapTests
 
         Assert.Equal(5, JsonElement.Parse(await server.AdministerAsync("channel list --json")).GetProperty("channels")[0].GetProperty("messages").GetInt32());
         Assert.Equal(5, (await nats.AskJetStreamAsync("STREAM.INFO.orders")).GetProperty("state").GetProperty("messages").GetInt32());
+        Assert.Equal(deletedBeforeStream > 0, (await server.GetPageAsync("/bayou/cluster")).GetProperty("level").GetInt32() == 5);
         await ExpectAsync("channel delete orders --dry-run", "with 5 messages");
         await ExpectAsync("channel move-durable orders work --to newest", "goes on with message 7");
         Assert.Equal("457", await ShowAsync(3));
@@ -57,9 +60,9 @@ public sealed class ChannelGapTests
             JsonElement.Parse((await nats.RequestAsync("$JS.API.STREAM.MSG.GET.orders", Encoding.UTF8.GetBytes(query))).Payload)
                 .TryGetProperty("message", out var message) ? message.GetProperty("seq").GetInt32() : null;
 
-        async Task<int> CountPendingAsync(string policy) => (await nats.AskJetStreamAsync(
-            $"CONSUMER.CREATE.orders.{policy}", $$$"""{"stream_name":"orders","config":{"durable_name":"{{{policy}}}","deliver_policy":"{{{policy}}}"}}"""))
-            .GetProperty("num_pending").GetInt32();
+        async Task<int> CountPendingAsync(string policy) => (await nats.AskJetStreamAsync($"CONSUMER.CREATE.orders.{policy}", $$$"""
+            {"stream_name":"orders","config":{"durable_name":"{{{policy}}}","deliver_policy":"{{{policy}}}","filter_subject":"orders"}}
+            """)).GetProperty("num_pending").GetInt32();
 
         async Task ExpectAsync(string command, string text) => Assert.Contains(text, await server.AdministerAsync(command), StringComparison.Ordinal);
 
