@@ -120,7 +120,7 @@ public sealed class ChannelCensus(ReplicaHost host, SiloDeliveries deliveries, T
             .Where(reader => !(reader.Consumer!.PausedUntil > now)).Select(reader => (channel.Group, reader.Number)));
         return new ChannelCount(channel.Name.Value, machine.ReadableCount, (long)machine.Bytes, machine.FirstSequence, machine.LastSequence, readers)
         {
-            Leader = channel.LeaderName ?? (host.Registry.PlacementOf(channel.Name) is { Replicas.Count: 1, Leaving.Count: 0 } ? host.Name : null),
+            Leader = channel.LeaderName ?? (channel.Replica is { IsAloneHere: true, IsStopped: false, IsDamaged: false } ? host.Name : null),
             HasQuorum = channel.Replica.ReachesMajority,
             IsStopped = channel.Replica.IsGroupStopped,
         };

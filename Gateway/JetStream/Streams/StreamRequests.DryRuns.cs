@@ -53,7 +53,7 @@ internal sealed partial class StreamRequests
         return (account.SuperCluster is null || config.Placement?.Cluster is not null)
             && await account.TryOutAsync(settings, isNew: false) is { Outcome: StreamOutcome.NoServers } unmet
             ? ErrorOf(unmet)
-            : await CheckSubjectsAsync(name, [.. settings.Subjects.Except(stream.Subjects, StringComparer.Ordinal)]);
+            : await CheckSubjectsAsync(name, [.. settings.Subjects.Except(stream.IsCapturing ? stream.Subjects : [], StringComparer.Ordinal)]);
     }
 
     private async Task<ApiError?> CheckSubjectsAsync(string name, IReadOnlyList<string> subjects) =>

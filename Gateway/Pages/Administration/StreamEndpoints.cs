@@ -35,14 +35,19 @@ internal sealed class StreamEndpoints(
     {
         var name = request.Stream;
         var info = await jetStream.RequestAsync("STREAM.INFO", name);
-        if (info["move"]?["cluster"] is { } target)
+        var (home, target) = ((string?)info["cluster"]?["name"], (string?)info["move"]?["cluster"]);
+        if (target is not null)
         {
-            // A stream that moves shows its old placement. Sent back with another change it would cancel the move, and naming it would seem to change nothing.
-            (info["config"]!["placement"] ??= new JsonObject())["cluster"] = target.DeepClone();
+            // A stream that moves shows its old placement, so naming the old home would seem to change nothing.
+            (info["config"]!["placement"] ??= new JsonObject())["cluster"] = target;
         }
 
-        var result = await ConfigChanges.UpdateAsync(
-            $"Stream {name}", info, request.Config, config => jetStream.RequestAsync("STREAM.UPDATE", name, body: config, dryRun: request.DryRun));
+        var result = await ConfigChanges.UpdateAsync($"Stream {name}", info, request.Config, config =>
+            target is null || (config["placement"] as JsonObject)?["cluster"]?.ToString() == home
+                ? jetStream.RequestAsync("STREAM.UPDATE", name, body: config, dryRun: request.DryRun)
+                : throw new AdminRefusedException(
+                    AdminOutcome.Refused,
+                    $"Stream {name} is moving to cluster {target}. Wait for that, or cancel the move with the placement {{\"cluster\":\"{home}\"}}."));
         return result with { Warnings = [.. StreamLosses.Of(info, request, time.GetUtcNow())] };
     }
 

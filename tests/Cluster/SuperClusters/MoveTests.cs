@@ -264,7 +264,11 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
         }
 
         await east.PlaceAsync("STUCK", West);
-        Assert.Contains("move", await server.AdministerAsync("stream edit APP/STUCK --max-msgs 99", exitCode: 1), StringComparison.Ordinal);
+        foreach (var change in (string[])["--max-msgs 99", "--max-msgs 99 --dry-run", """--set placement={"tags":["inland"]}"""])
+        {
+            Assert.Contains("is moving to cluster west", await server.AdministerAsync($"stream edit APP/STUCK {change}", 1), StringComparison.Ordinal);
+        }
+
         await server.AdministerAsync("""stream edit APP/STUCK --set placement={"cluster":"east"}""");
         Assert.False((await east.AskAsync("STREAM.INFO.STUCK")).TryGetProperty("move", out _));
         await server.WaitForLogAsync("APP/STUCK stays here: its move is cancelled");

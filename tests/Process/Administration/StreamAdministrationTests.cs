@@ -43,6 +43,8 @@ public sealed class StreamAdministrationTests
         await using var nats = await NatsConnection.ConnectAsync(server.Port);
         await server.AdministerAsync("stream add S --set max_consumers=1");
         await server.AdministerAsync("stream add JOBS --set retention=\"workqueue\"");
+        await server.AdministerAsync("channel create tea");
+        await server.AdministerAsync("stream add CUPS --subjects tea");
         await server.AdministerAsync("consumer add S c");
         await server.AdministerAsync("consumer add JOBS all");
         var before = await ReadAllAsync();
@@ -53,6 +55,7 @@ public sealed class StreamAdministrationTests
             "stream add S --subjects other", "stream add s", "stream edit S --max-bytes 2MB", "stream edit S --subjects JOBS",
             "stream edit S --set storage=\"memory\"", "consumer add S second", "consumer add JOBS second", "consumer add NONE c",
             "consumer add S c --set max_deliver=3", "consumer edit S c --set deliver_policy=\"new\"", "consumer edit S c --dead-letters NONE",
+            """stream edit tea --set metadata={"bayou.capture":"on"}""",
         ];
         foreach (var command in refused)
         {

@@ -18,6 +18,9 @@ internal static class LeafSchema
 
     private static readonly Version OldestMinimum = new(2, 8, 0);
 
+    private static readonly ConfigOption<Login> NeedsProxy = Option.Boolean<Login>("proxy_required", (l, value) => l with { NeedsProxy = value })
+        .Means("The leaf must come through one of the `proxies`.", "false");
+
     private static readonly ConfigOption<Login>[] OfUser =
     [
         Option.String<Login>("user", (l, value) => l with { User = value }).Or("username")
@@ -25,18 +28,17 @@ internal static class LeafSchema
         Option.String<Login>("password", (l, value) => l with { Password = value }).Or("pass")
             .Means("Password of that user, plain or as a bcrypt hash.").Secret().Reloads(Logins, LoginsName),
         Option.String<Login>("account", (l, value) => l with { Account = value.Length == 0 ? null : value })
-            .Means("Account that such a leaf joins. Default: the global account.").Reloads(Logins, LoginsName),
+            .Means("Account that such a leaf joins. Default: the global account. Without a user, a change needs a restart.").Reloads(Logins, LoginsName),
         Option.Block<Login>("limits", UserSchema.Limits, (l, entry, reader) => l with { Limits = UserSchema.ReadLimits(entry, reader) })
             .Means("[Limits of that user](../operate/users.md#limits).").Reloads(Logins, LoginsName),
-        Option.Boolean<Login>("proxy_required", (l, value) => l with { NeedsProxy = value })
-            .Means("The leaf must come through one of the `proxies`.", "false").Reloads(Logins, LoginsName),
     ];
 
-    private static readonly OptionSchema<Login> UserKeys = new(OfUser);
+    private static readonly OptionSchema<Login> UserKeys = new([.. OfUser, NeedsProxy.Reloads(Logins, LoginsName)]);
 
     private static readonly OptionSchema<Login> LoginKeys = new(
     [
         .. OfUser,
+        NeedsProxy,
         Option.Checked<Login>("nkey", OptionType.String, SetKey)
             .Means("Public key `U…` instead of a name and password.").Reloads(Logins, LoginsName),
         new ConfigOption<Login>
