@@ -38,22 +38,23 @@ internal sealed partial class StreamRequests
         }
 
         var (current, config, error) = await UnlessAbsentAsync(stream, () => CompleteUpdateAsync(stream, requested));
-        if (error is not null || stream.Move is not null)
-        {
-            return error;
-        }
+        return error is not null || (stream.Move is not null && config.Placement?.Cluster != ClusterName) ? error
+            : FindOtherCluster(config) is { } target && target != current.Placement?.Cluster ? RefuseMove(account.SuperCluster!, stream, config, target)
+            : await CheckStayingAsync(stream, config);
+    }
 
-        if (FindOtherCluster(config) is { } target && target != current.Placement?.Cluster)
-        {
-            return RefuseMove(account.SuperCluster!, stream, config, target);
-        }
+    /// <summary>Checks the servers and the subjects of an update.</summary>
+    private async Task<ApiError?> CheckStayingAsync(StreamSettings stream, StreamConfig config)
+    {
+        var settings = SettingsCodec.ToSettings(config, stream.Channel, stream.Created);
+        var hasNewTags = !(config.Placement?.Tags ?? []).SequenceEqual(SettingsCodec.ConfigOf(stream).Placement?.Tags ?? []);
 
         // Without a named cluster, the stream would move to one that has its tags.
-        var settings = SettingsCodec.ToSettings(config, stream.Channel, stream.Created);
-        return (account.SuperCluster is null || config.Placement?.Cluster is not null)
-            && await account.TryOutAsync(settings, isNew: false) is { Outcome: StreamOutcome.NoServers } unmet
-            ? ErrorOf(unmet)
-            : await CheckSubjectsAsync(name, [.. settings.Subjects.Except(stream.IsCapturing ? stream.Subjects : [], StringComparer.Ordinal)]);
+        var unmet = account.SuperCluster is not null && config.Placement?.Cluster is null ? null
+            : await account.TryOutAsync(settings, isNew: false) is { Outcome: StreamOutcome.NoServers } refusal ? ErrorOf(refusal)
+            : hasNewTags ? CheckOwnTags(config)
+            : null;
+        return unmet ?? await CheckSubjectsAsync(stream.Name, [.. settings.Subjects.Except(stream.IsCapturing ? stream.Subjects : [], StringComparer.Ordinal)]);
     }
 
     private async Task<ApiError?> CheckSubjectsAsync(string name, IReadOnlyList<string> subjects) =>

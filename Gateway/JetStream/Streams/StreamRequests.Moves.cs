@@ -37,7 +37,7 @@ internal sealed partial class StreamRequests
     {
         if (config.Placement?.Cluster is { } named && named == ClusterName)
         {
-            return await CancelMoveAsync(stream, force: false) is ApiError error ? error
+            return (await CheckStayingAsync(stream, config) ?? await CancelMoveAsync(stream, force: false)) is ApiError error ? error
                 : await FindAsync(stream.Name) is { Move: null } staying ? await UpdateAsync(staying, body)
                 : InProgress(move);
         }

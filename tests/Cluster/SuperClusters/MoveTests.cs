@@ -269,6 +269,12 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
             Assert.Contains("is moving to cluster west", await server.AdministerAsync($"stream edit APP/STUCK {change}", 1), StringComparison.Ordinal);
         }
 
+        foreach (var option in (string[])["", " --dry-run"])
+        {
+            await server.AdministerAsync("""stream edit APP/STUCK --set placement={"cluster":"east","tags":["none"]}""" + option, exitCode: 1);
+        }
+
+        Assert.True((await east.AskAsync("STREAM.INFO.STUCK")).TryGetProperty("move", out _));
         await server.AdministerAsync("""stream edit APP/STUCK --set placement={"cluster":"east"}""");
         Assert.False((await east.AskAsync("STREAM.INFO.STUCK")).TryGetProperty("move", out _));
         await server.WaitForLogAsync("APP/STUCK stays here: its move is cancelled");
