@@ -204,7 +204,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
             if (tail.Stream is { } known)
             {
                 known.Settings = stream;
-                Removals.RemoveDeleted(known);
+                Removals.RemoveDeleted();
                 Removals.KeepByInterest(known);
                 Removals.RemoveDone();
             }
@@ -354,6 +354,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
         }
 
         Hold.ReleaseIfDue();
+        Removals.RemoveDeleted();
         if (KnowsSettings)
         {
             Ending.ProposeIfUnused();

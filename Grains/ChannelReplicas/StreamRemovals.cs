@@ -43,15 +43,20 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
     /// As the leader: removes the messages that an operator deleted while the stream was only a channel. They are still in its index, where they would be
     /// counted, and a limit would keep them in place of real ones.
     /// </summary>
-    public void RemoveDeleted(StreamTail stream)
+    public void RemoveDeleted()
     {
-        if (channel.Machine is { Deleted.IsEmpty: false, IsEnded: false } && !channel.Hold.IsResting && services.Level.InForce >= FormatLevels.RemovedTwice)
+        if (channel.Machine is not { Deleted.IsEmpty: false, IsEnded: false } || channel.Tail?.Stream is not { HasRemovedDeleted: false } stream
+            || channel.Hold.IsResting || services.Level.InForce < FormatLevels.RemovedTwice)
         {
-            stream.RemoveOfChannel(channel.Machine.Deleted.Ranges);
-            if (channel.TakeRemoved() is { } entry)
-            {
-                channel.Replica.Propose(entry);
-            }
+            return;
+        }
+
+        stream.RemoveDeleted(channel.Machine.Deleted.Ranges);
+        if (channel.TakeRemoved() is { } entry)
+        {
+            // It is proposed at once, so that no trim comes first.
+            channel.Replica.Propose(entry);
+            _removal = Task.WhenAll(_removal, WhenProposedIsAppliedAsync());
         }
     }
 
@@ -150,6 +155,18 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
                 RemoveDone();
             }
         }));
+    }
+
+    private async Task WhenProposedIsAppliedAsync()
+    {
+        try
+        {
+            await channel.Timers.RunAsync();
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // The next leader removes these messages by itself.
+        }
     }
 
     private async Task RemoveCopiedAsync(ExcerptRequest request)

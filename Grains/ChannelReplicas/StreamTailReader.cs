@@ -153,7 +153,7 @@ internal sealed class StreamTailReader(ChannelReplica channel, IChannelLog log, 
         read.Republish = channel.OnRepublishing;
         tail.Begin(read);
         channel.Gaps.LeaveOutUnsynced(tail);
-        channel.Removals.RemoveDeleted(read);
+        channel.Removals.RemoveDeleted();
         channel.Removals.KeepByInterest(read);
         channel.Removals.RemoveDone();
 

@@ -30,7 +30,8 @@ internal sealed class WaitingProposals(ChannelReplica channel)
         // No publish overtakes one that waits.
         if (proposal is PublishProposal publish && !_hasPublish && !channel.Gaps.AwaitsGap)
         {
-            if (channel.Tail is { IsMirror: false, Early: { } early } && early.CanAdmit(publish.Header))
+            // Limits would count the deleted messages of a channel, which go only once the stream is read.
+            if (channel.Tail is { IsMirror: false, Early: { } early } && !channel.Machine.CountsDeleted && early.CanAdmit(publish.Header))
             {
                 return false;
             }

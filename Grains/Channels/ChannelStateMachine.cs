@@ -44,6 +44,9 @@ public sealed class ChannelStateMachine
     /// <summary>The messages that a reader can get, which is the count to show. Limits go by <see cref="MessageCount"/>.</summary>
     public long ReadableCount => MessageCount - (long)Deleted.CountIn(new(FirstSequence, LastSequence), except: Removed);
 
+    /// <summary>Whether messages that an operator has deleted still count against the limits.</summary>
+    public bool CountsDeleted => !Deleted.IsEmpty && ReadableCount < MessageCount;
+
     /// <summary>The sequence of the newest message that a reader can get; 0 if there is none.</summary>
     public ulong NewestSequence => FindNewest(LastSequence);
 

@@ -75,7 +75,7 @@ internal static class StreamInspection
         {
             PinnedCount = question.Pin is null ? null : (long)machine.CountMessages(machine.FirstSequence, machine.LastSequence),
             Messages = machine.ReadableCount,
-            HasDeleted = machine.ReadableCount < machine.MessageCount,
+            HasDeleted = machine.CountsDeleted,
             Bytes = machine.Bytes,
             FirstSequence = machine.FirstSequence,
             LastSequence = machine.LastSequence,

@@ -80,6 +80,9 @@ internal sealed partial class StreamTail
     /// <summary>Called for each message to republish once it is stored, with its sequence and the previous sequence of its subject.</summary>
     public Action<ulong, ulong> Republish { get; set; } = static (_, _) => { };
 
+    /// <summary>Whether <see cref="RemoveDeleted"/> has run. A stream gets no further such messages.</summary>
+    public bool HasRemovedDeleted { get; private set; }
+
     /// <summary>Whether <see cref="RemoveExcess"/> may find something.</summary>
     public bool MayHaveExcess => _uncheckedBehind is not null || _overfull.Count > 0;
 
@@ -246,9 +249,10 @@ internal sealed partial class StreamTail
         return true;
     }
 
-    /// <summary>Removes messages of NATS Streaming, which have no subject of their own, as far as they are still there.</summary>
-    public void RemoveOfChannel(IEnumerable<SequenceRange> ranges)
+    /// <summary>Removes the messages that were deleted from a channel of NATS Streaming. They have no subject of their own.</summary>
+    public void RemoveDeleted(IEnumerable<SequenceRange> ranges)
     {
+        HasRemovedDeleted = true;
         foreach (var range in ranges)
         {
             for (var sequence = range.First; sequence <= range.Last; sequence++)

@@ -4,6 +4,7 @@ using Bayou.ClusterTests.Backups;
 using Bayou.ClusterTests.SuperClusters;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
+using Bayou.TestKit.Stan;
 using Xunit;
 
 namespace Bayou.ClusterTests.Upgrade;
@@ -108,6 +109,35 @@ public sealed class ReleasedSiteTests : IAsyncDisposable
             await UntilAsync(far, $"COPY_{near}", 1);
             await UntilAsync(near, jobs, 0);
         }
+    }
+
+    /// <summary>One stream is in use while the level is raised, and the other is first used afterwards.</summary>
+    [Fact]
+    public async Task Channels_that_the_release_has_made_streams_lose_their_deleted_messages_with_level_5()
+    {
+        await StartAsync("hub", HubWith(""), isReleased: true);
+        var writer = await StanClient.ConnectAsync(_sites["hub"].Client, cluster: "hub");
+        foreach (var channel in (string[])["busy", "quiet", "raising"])
+        {
+            await writer.PublishAsync(channel, 1, 3);
+            await _sites["hub"].Process.AdministerAsync($"channel delete-message {channel} 2");
+            await _sites["hub"].Process.AdministerAsync($$"""stream edit {{channel}} --set metadata={"bayou.capture":"on"}""");
+        }
+
+        await KillAsync("hub");
+        await StartAsync("hub", HubWith(""));
+        await PublishAsync("hub", "busy");
+        Assert.False(await HasGapAsync("busy"));
+        await _sites["hub"].Process.AdministerAsync("stream edit raising --max-msgs 9");
+        Assert.True(await HasGapAsync("quiet"));
+        await Traffic.UntilAsync("the removal", async () =>
+        {
+            await PublishAsync("hub", "busy");
+            return await HasGapAsync("busy");
+        });
+
+        async Task<bool> HasGapAsync(string stream) =>
+            (await _sites["hub"].Client.AskJetStreamAsync($"STREAM.INFO.{stream}")).GetProperty("state").TryGetProperty("num_deleted", out _);
     }
 
     /// <summary>The release sends no ack for such a stream, so the device must not wait for one.</summary>

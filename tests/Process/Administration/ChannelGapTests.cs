@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
@@ -11,6 +12,32 @@ namespace Bayou.ProcessTests.Administration;
 [Trait("Stage", "extended")]
 public sealed class ChannelGapTests
 {
+    /// <summary>A new stream takes publishes while it is still being read, and each applies its limits.</summary>
+    [Fact]
+    public async Task A_deleted_message_pushes_no_other_out_of_a_new_limit_under_traffic()
+    {
+        const int Count = 30_000;
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(nats, "writer");
+        await client.PublishAsync("orders", 1, Count);
+        await client.PublishAsync("orders", new string('x', 1_000_000));
+        await server.AdministerAsync($"channel delete-message orders {Count + 1}");
+        var info = await nats.AskJetStreamAsync("STREAM.INFO.orders");
+        var config = JsonObject.Create(info.GetProperty("config"))!;
+        (config["max_bytes"], config["metadata"]!["bayou.capture"]) = (info.GetProperty("state").GetProperty("bytes").GetInt64() - 100_000, "on");
+
+        var updating = nats.AskJetStreamAsync("STREAM.UPDATE.orders", config.ToJsonString());
+        for (var sent = 0; !updating.IsCompleted && sent < 10_000; sent++)
+        {
+            await client.PublishAsync("orders", "x");
+        }
+
+        await updating;
+        Assert.Equal(1, (await nats.AskJetStreamAsync("STREAM.INFO.orders")).GetProperty("state").GetProperty("first_seq").GetInt32());
+    }
+
     [Theory, InlineData(0), InlineData(2), InlineData(4), InlineData(null)]
     public async Task Deleted_messages_are_neither_counted_nor_kept_nor_the_newest(int? deletedBeforeStream)
     {
