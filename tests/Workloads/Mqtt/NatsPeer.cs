@@ -1,6 +1,7 @@
 using Bayou.Workloads.Clients.Mqtt;
 using Bayou.Workloads.Clients.Nats;
 using Bayou.Workloads.Ledgers;
+using Bayou.Workloads.Sites;
 
 namespace Bayou.Workloads.Mqtt;
 
@@ -10,6 +11,7 @@ public sealed class NatsPeer
     private readonly Fleet _fleet;
     private readonly NatsClient _client;
     private readonly Destination _seen;
+    private readonly HashSet<(Message, Server?)> _arrivals = [];
 
     public NatsPeer(Fleet fleet)
     {
@@ -42,7 +44,8 @@ public sealed class NatsPeer
             return;
         }
 
-        var isRepeat = _seen.HasArrived(post.Message);
+        // A message that a cut has held up on its route may meet this client again at the server to which it has moved.
+        var isRepeat = !_arrivals.Add((post.Message, _client.Server));
         _seen.Allow(post.Message);
         _seen.Receive(received.Payload, $"at {_client.Server}");
         if (received.Subject != post.Message.Subject)
