@@ -45,7 +45,8 @@ public sealed class NatsPeer
         }
 
         // A message that a cut has held up on its route may meet this client again at the server to which it has moved.
-        var isRepeat = !_arrivals.Add((post.Message, _client.Server));
+        var isRepeat = !_arrivals.Add((post.Message, _client.Server))
+            || (_seen.HasArrived(post.Message) && _fleet.WasSteady(_fleet.Site, post.Message.SentAt, _fleet.World.Now));
         _seen.Allow(post.Message);
         _seen.Receive(received.Payload, $"at {_client.Server}");
         if (received.Subject != post.Message.Subject)
