@@ -121,6 +121,26 @@ public sealed class AdminCommandTests
     }
 
     [Fact]
+    public async Task ServerThatGreetsAndStaysSilent_IsTakenForANatsServer()
+    {
+        var cancellation = TestContext.Current.CancellationToken;
+        using var silent = new TcpListener(IPAddress.Loopback, port: 0);
+        silent.Start();
+        using var output = new StringWriter();
+        var time = new FakeTimeProvider();
+        string[] line = ["stream", "list", "--server", $"nats://{silent.LocalEndpoint}", "--timeout", "600"];
+        var running = AdminCommand.RunAsync(line, output, output, CommandEnvironment.OfProcess() with { Time = time });
+        using var accepted = await silent.AcceptSocketAsync(cancellation);
+        await accepted.SendAsync("INFO {\"server_id\":\"S\",\"max_payload\":1048576}\r\n"u8.ToArray(), cancellation);
+
+        // The command sends its CONNECT once it has read the greeting.
+        await accepted.ReceiveAsync(new byte[1], cancellation);
+        time.Advance(TimeSpan.FromSeconds(600));
+        Assert.Equal(AdminExitCode.Unavailable, await running);
+        Assert.Contains("No answer within 600 seconds. A nats-server does not answer this command.", output.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task ServerWithoutMonitoringPort_IsToldHowToHaveOne() =>
         Assert.Contains("-m 8222", (await RunAsync("cluster status --server http://127.0.0.1:1")).Text, StringComparison.Ordinal);
 
