@@ -177,8 +177,8 @@ public sealed class RetainedTests(SharedServer server)
         Assert.Contains("new", payloads);
     }
 
-    [Fact, Trait("Stage", "extended")]
-    public async Task A_later_value_that_a_hidden_subscription_has_lost_comes_as_a_retained_message()
+    [Theory, InlineData(true), InlineData(false), Trait("Stage", "extended")]
+    public async Task A_later_value_that_a_hidden_subscription_has_lost_comes_as_a_retained_message(bool isConnectedAtTheDrop)
     {
         await using var small = new MqttServer
         {
@@ -202,7 +202,11 @@ public sealed class RetainedTests(SharedServer server)
             Assert.Equal("other", await narrow.TakeAsync());
         }
 
+        // Before the drop the value comes from the log, and "end" with its QoS 0 may pass it while it waits for the window.
+        var drop = (await small.GetAsync()).WaitForLogAsync("dropped any denied ones");
+        await (isConnectedAtTheDrop ? drop : Task.CompletedTask);
         await narrow.DisconnectAsync();
+        await drop;
         using var second = await ConnectAsync(small.Port, hello);
         Assert.Equal(("sent", "new"), (await second.TakeAsync(), await second.TakeAsync()));
     }
