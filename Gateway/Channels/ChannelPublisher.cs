@@ -31,10 +31,13 @@ public sealed partial class ChannelPublisher(
     private const int Window = 16;
 
     /// <summary>
-    /// The same for small batches to a channel whose only replica is here: one is being synced and one is next. Whatever else comes meanwhile would wait for
-    /// that sync anyway, and costs less in one batch. With other replicas it would lose a round trip.
+    /// The same for small batches to a crowded channel whose only replica is here: one is being synced and one is next, and the rest costs less in one batch.
+    /// A hundred waiting publishers gain a tenth by it. Ten would lose as much, since some miss a sync. With other replicas it would lose a round trip.
     /// </summary>
     private const int LocalWindow = 2;
+
+    /// <summary>The calls for which a channel counts as crowded once its publishes could fill the window. They come in waves.</summary>
+    private const int CrowdedCalls = 256;
 
     private const int SmallBatchBytes = 16 * 1024;
 
@@ -63,6 +66,7 @@ public sealed partial class ChannelPublisher(
     private readonly ulong _producerId = BinaryPrimitives.ReadUInt64LittleEndian(Chance.SecretBytes(sizeof(ulong)));
     private OpenBatch _open = new(encryption, channels.HasReplicas);
     private ulong _nextNumber = 1;
+    private ulong _crowdedUntilNumber;
 
     /// <summary>Timestamp at which the wait for the next answer began; 0 if no call is under way.</summary>
     private long _waitingSince;
@@ -273,7 +277,13 @@ public sealed partial class ChannelPublisher(
             return true;
         }
 
-        if (_open.Count == 0 || (_underWay.Count >= LocalWindow && _open.Length < SmallBatchBytes && _route.IsOnlyReplica))
+        if (_underWay.Count + _open.Count >= Window)
+        {
+            _crowdedUntilNumber = _nextNumber + CrowdedCalls;
+        }
+
+        var isCrowded = _nextNumber < _crowdedUntilNumber;
+        if (_open.Count == 0 || (isCrowded && _underWay.Count >= LocalWindow && _open.Length < SmallBatchBytes && _route.IsOnlyReplica))
         {
             return false;
         }

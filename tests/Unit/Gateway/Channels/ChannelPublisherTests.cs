@@ -120,25 +120,32 @@ public sealed class ChannelPublisherTests
         Assert.Equal((3, 3), (channels.Asked.Count, client.AckCount));
     }
 
-    [Theory, InlineData(true, 2, 3), InlineData(false, 5, 5)]
-    public void SmallPublishes_ShareABatchBehindTwoCalls_OnlyWhereNoOtherReplicaWaitsForThem(bool isOnlyReplica, int callsAtFirst, int callsInAll)
+    [Theory, InlineData(true, 100, 1, 3), InlineData(true, 10, 1, 5), InlineData(true, 100, 100, 5), InlineData(false, 100, 1, 5)]
+    public void SmallPublishes_ShareABatchBehindTwoCalls_OnlyInACrowdThatNoOtherReplicaWaitsFor(bool isOnlyReplica, int crowd, int waves, int lastCalls)
     {
         var channel = new WaitingChannel { IsOnlyReplica = isOnlyReplica };
         var client = new StalledClient();
         client.GoOn.Set();
         var publisher = NewPublisher(channel, client);
-        foreach (var guid in (string[])["a", "b", "c", "d", "e"])
-        {
-            Send(publisher, guid);
-        }
+        CountCalls(publishes: crowd);
+        var calls = Enumerable.Range(0, waves).Select(_ => CountCalls(publishes: 5)).ToList();
+        Assert.Equal((lastCalls, crowd + (5 * waves)), (calls[^1], client.AckCount));
 
-        Assert.Equal(callsAtFirst, channel.Calls.Count);
-        for (var i = 0; i < channel.Calls.Count; i++)
+        int CountCalls(int publishes)
         {
-            channel.Calls[i].SetResult(new PublishResult((ulong)i + 1, null));
-        }
+            var first = channel.Calls.Count;
+            for (var i = 0; i < publishes; i++)
+            {
+                Send(publisher, "a");
+            }
 
-        Assert.Equal((callsInAll, 5), (channel.Calls.Count, client.AckCount));
+            for (var i = first; i < channel.Calls.Count; i++)
+            {
+                channel.Calls[i].SetResult(new PublishResult((ulong)i + 1, null));
+            }
+
+            return channel.Calls.Count - first;
+        }
     }
 
     /// <summary>The way to these channels, and to no grains.</summary>
