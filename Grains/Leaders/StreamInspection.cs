@@ -73,7 +73,7 @@ internal static class StreamInspection
         var group = host.Describe(channel);
         return new StreamStats
         {
-            PinnedCount = question.Pin is null ? null : (long)machine.CountMessages(machine.FirstSequence, machine.LastSequence),
+            PinnedCount = question.Pin is null ? null : machine.ReadableCount,
             Messages = machine.ReadableCount,
             HasDeleted = machine.CountsDeleted,
             Bytes = machine.Bytes,

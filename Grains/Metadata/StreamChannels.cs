@@ -43,6 +43,7 @@ internal static class StreamChannels
 
     /// <summary>
     /// Describes a NATS Streaming channel as a stream. Core NATS messages on its name are not stored, since programs may use one name for both.
+    /// Its creation time is 0, the protocol's "not known". Channels never kept one, and the mirrors of a channel recognise it by that value.
     /// </summary>
     public static StreamSettings Of(string channel, ChannelLimits limits, int replicas, ulong version) => new()
     {

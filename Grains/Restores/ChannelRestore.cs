@@ -170,7 +170,7 @@ internal sealed class ChannelRestore(ReplicaHost host, IGrainFactory grains, Tim
 
     private LoadEnd EndOf(ChannelStateMachine state) => new(state.LastSequence, state.LastTimestamp)
     {
-        Messages = (long)state.CountMessages(state.FirstSequence, state.LastSequence),
+        Messages = state.ReadableCount,
         Sources = [.. state.Sources.Where(static logged => !RestoreMark.IsKey(logged.Key)).Select(static at => new SourceOffset(at.Key, at.Value))],
         Cluster = _head!.Cluster.Length == 16 ? new Guid(_head.Cluster.Span) : Guid.Empty,
         Consumers = StoppedInspection.ConsumersOf(state, name: null, withProgress: true).Select(Resume),

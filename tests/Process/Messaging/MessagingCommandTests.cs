@@ -38,6 +38,14 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
         Assert.Equal([@"two\nteas", @"\u001b[2Jthree"], Payloads(await RunAsync("channel", "show", channel, "--from", "2")));
         Assert.Equal(3, Payloads(await RunAsync("channel", "show", channel, "--since", "1h")).Length);
         Assert.Contains("no such messages", await RunAsync("channel", "show", channel, "--from", "4"), StringComparison.Ordinal);
+        Assert.Contains("For JSON: bayou channel search", await RunAsync("channel", "show", channel, "--json"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Help_works_as_a_word_for_itself_and_for_a_command()
+    {
+        Assert.Equal(await Programs.RunAsync([ServerProgram.Path, "-h"]), await Programs.RunAsync([ServerProgram.Path, "help", "help"]));
+        Assert.Matches(@"--count <count> +Number of messages after which the command ends\s+--", await Programs.RunAsync([ServerProgram.Path, "help", "sub"]));
     }
 
     [Fact]

@@ -61,6 +61,15 @@ public sealed class ServerConfigurationTests
     }
 
     [Fact]
+    public void VerboseTrace_Traces_AndGetsNoWarning()
+    {
+        var result = LoadText("trace_verbose: true");
+
+        Assert.True(Valid(result).Gateway.Trace);
+        Assert.Empty(result.Warnings);
+    }
+
+    [Fact]
     public void SettingsWithoutEffect_AreNamedInOneWarning()
     {
         var result = LoadText("prof_port: 1\nstreaming { sql { no_caching: true }, unknown: 1 }\nwrite_timeout: a", "-cluster_raft_logging");
