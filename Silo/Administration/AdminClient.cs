@@ -67,6 +67,10 @@ internal sealed class AdminClient(IAdminConnection connection, TimeSpan? timeout
         {
             throw new HttpRequestException("The answer broke off.", exception);
         }
+        catch (JsonException exception) when (status >= HttpStatusCode.InternalServerError)
+        {
+            throw new HttpRequestException($"The server, or a proxy before it, has failed with status {(int)status}. Its log may say why.", exception);
+        }
         catch (JsonException exception)
         {
             throw new HttpRequestException(

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using System.Text.Json;
 using Bayou.Hosting.Configuration.CommandLine;
 using Bayou.Silo;
@@ -138,6 +139,18 @@ public sealed class AdminCommandTests
         time.Advance(TimeSpan.FromSeconds(600));
         Assert.Equal(AdminExitCode.Unavailable, await running);
         Assert.Contains("No answer within 600 seconds. A nats-server does not answer this command.", output.ToString(), StringComparison.Ordinal);
+    }
+
+    [Theory, InlineData(404, "no such page"), InlineData(500, "failed with status 500")]
+    public async Task AnswerWithoutJson_IsExplainedByItsStatus(int status, string expected)
+    {
+        using var server = new TcpListener(IPAddress.Loopback, port: 0);
+        server.Start();
+        var running = RunAsync($"stream list --server http://{server.LocalEndpoint}");
+        using var accepted = await server.AcceptSocketAsync(TestContext.Current.CancellationToken);
+        await accepted.ReceiveAsync(new byte[1], TestContext.Current.CancellationToken);
+        await accepted.SendAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status} No\r\nContent-Length: 0\r\n\r\n"), TestContext.Current.CancellationToken);
+        Assert.Contains(expected, (await running).Text, StringComparison.Ordinal);
     }
 
     [Fact]
