@@ -21,7 +21,7 @@ internal sealed partial class JetStreamApi
         using var deadline = BeginDeadline(request.Operation, timeLeft);
         try
         {
-            return ApiAnswer.Write(request.Operation, Check(call, request.Operation) ?? await FindErrorAsync(request, body) ?? (object)new Done());
+            return ApiAnswer.Write(request.Operation, Check(call, request.Operation) ?? await TryOutAsync(request, body));
         }
         catch (Exception exception)
         {
@@ -29,23 +29,24 @@ internal sealed partial class JetStreamApi
         }
     }
 
-    private async Task<ApiError?> FindErrorAsync(ApiSubject request, byte[] body) => FindHome(request.Stream) is not null ? null : request.Operation switch
-    {
-        ApiOperation.StreamCreate => await CheckCreationAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
-        ApiOperation.StreamUpdate => await Streams.CheckUpdateAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
-        _ => await Consumers.CheckAsync(request, body),
-    };
+    private async Task<object> TryOutAsync(ApiSubject request, byte[] body) => FindHome(request.Stream) is { } home ? new Passed($"cluster {home}")
+        : request.Operation switch
+        {
+            ApiOperation.StreamCreate => await TryOutCreationAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
+            ApiOperation.StreamUpdate => await Streams.CheckUpdateAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
+            _ => await Consumers.CheckAsync(request, body),
+        } ?? new Passed();
 
     /// <summary>Another cluster has its own limits, and may have the servers that this one lacks.</summary>
-    private async Task<ApiError?> CheckCreationAsync(string name, StreamConfig config)
+    private async Task<object?> TryOutCreationAsync(string name, StreamConfig config)
     {
         var named = config.Placement?.Cluster;
         if (SuperCluster is { } cluster && named is not null && named != cluster.Name && cluster.Calls.Knows(named))
         {
-            return null;
+            return new Passed($"cluster {named}");
         }
 
         var error = await Streams.CheckCreationAsync(name, config);
-        return SuperCluster is not null && named is null && LacksServers(error?.ErrorCode) ? null : error;
+        return SuperCluster is not null && named is null && LacksServers(error?.ErrorCode) ? new Passed("another cluster") : error;
     }
 }

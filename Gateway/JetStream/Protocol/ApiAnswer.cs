@@ -79,6 +79,9 @@ internal sealed record Refusal(ApiError Error)
 /// <summary>The content of an answer that only reports success.</summary>
 internal sealed record Done(bool Success = true);
 
+/// <summary>The answer to a dry run that has found no error. <c>Unchecked</c> names another region that would decide, and was not asked.</summary>
+internal sealed record Passed(string? Unchecked = null, bool Success = true);
+
 /// <summary>The answer to <c>INFO</c>.</summary>
 internal sealed record AccountInfo : AccountTier
 {

@@ -57,6 +57,7 @@ namespace Bayou.Gateway.JetStream.Protocol;
 [JsonSerializable(typeof(NakOptions))]
 [JsonSerializable(typeof(AccountInfo))]
 [JsonSerializable(typeof(Done))]
+[JsonSerializable(typeof(Passed))]
 [JsonSerializable(typeof(Refusal))]
 [JsonSerializable(typeof(PubRefusal))]
 [JsonSerializable(typeof(DetailedPubAck))]

@@ -40,20 +40,32 @@ internal sealed partial class StreamRequests
         var (current, config, error) = await UnlessAbsentAsync(stream, () => CompleteUpdateAsync(stream, requested));
         return error is not null || (stream.Move is not null && config.Placement?.Cluster != ClusterName) ? error
             : FindOtherCluster(config) is { } target && target != current.Placement?.Cluster ? RefuseMove(account.SuperCluster!, stream, config, target)
+            : await FindClusterForTagsAsync(stream, config) is { } other ? RefuseMove(account.SuperCluster!, stream, config, other)
             : await CheckStayingAsync(stream, config);
     }
+
+    /// <summary>Any cluster that a stream might move to, because its own lacks the new tags; null if it would stay.</summary>
+    private async Task<string?> FindClusterForTagsAsync(StreamSettings stream, StreamConfig config) =>
+        config.Placement?.Cluster is null && account.SuperCluster?.Calls.InReach.FirstOrDefault() is { } other
+        && await CheckServersAsync(stream, config) is not null && HasNewTags(stream, config)
+            ? other
+            : null;
+
+    private static bool HasNewTags(StreamSettings stream, StreamConfig config) =>
+        !(config.Placement?.Tags ?? []).SequenceEqual(SettingsCodec.ConfigOf(stream).Placement?.Tags ?? []);
+
+    private async Task<ApiError?> CheckServersAsync(StreamSettings stream, StreamConfig config) =>
+        await account.TryOutAsync(SettingsCodec.ToSettings(config, stream.Channel, stream.Created), isNew: false) is { Outcome: StreamOutcome.NoServers } refusal
+            ? ErrorOf(refusal)
+            : HasNewTags(stream, config) ? CheckOwnTags(config) : null;
 
     /// <summary>Checks the servers and the subjects of an update.</summary>
     private async Task<ApiError?> CheckStayingAsync(StreamSettings stream, StreamConfig config)
     {
         var settings = SettingsCodec.ToSettings(config, stream.Channel, stream.Created);
-        var hasNewTags = !(config.Placement?.Tags ?? []).SequenceEqual(SettingsCodec.ConfigOf(stream).Placement?.Tags ?? []);
 
         // Without a named cluster, the stream would move to one that has its tags.
-        var unmet = account.SuperCluster is not null && config.Placement?.Cluster is null ? null
-            : await account.TryOutAsync(settings, isNew: false) is { Outcome: StreamOutcome.NoServers } refusal ? ErrorOf(refusal)
-            : hasNewTags ? CheckOwnTags(config)
-            : null;
+        var unmet = account.SuperCluster is not null && config.Placement?.Cluster is null ? null : await CheckServersAsync(stream, config);
         return unmet ?? await CheckSubjectsAsync(stream.Name, [.. settings.Subjects.Except(stream.IsCapturing ? stream.Subjects : [], StringComparer.Ordinal)]);
     }
 

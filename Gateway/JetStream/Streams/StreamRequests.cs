@@ -275,7 +275,7 @@ internal sealed partial class StreamRequests(
             return await MoveAsync(stream, config, target);
         }
 
-        if (!(config.Placement?.Tags ?? []).SequenceEqual(current.Placement?.Tags ?? []) && await CheckTagsAsync(config) is { } unmet)
+        if (HasNewTags(stream, config) && await CheckTagsAsync(config) is { } unmet)
         {
             return config.Placement?.Cluster is null ? await MoveToNearestAsync(stream, config, unmet) : unmet;
         }

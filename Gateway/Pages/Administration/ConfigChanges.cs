@@ -27,7 +27,7 @@ internal static class ConfigChanges
     }
 
     /// <summary>Calls <paramref name="update"/> with the whole new configuration, unless nothing changes.</summary>
-    public static async Task<AdminResult> UpdateAsync(string about, JsonObject info, JsonObject? changes, Func<JsonObject, Task> update)
+    public static async Task<AdminResult> UpdateAsync(string about, JsonObject info, JsonObject? changes, Func<JsonObject, Task<JsonObject>> update)
     {
         var config = info["config"]!.AsObject();
         var differences = (changes ?? []).Where(change => !JsonNode.DeepEquals(config[change.Key], change.Value))
@@ -38,9 +38,13 @@ internal static class ConfigChanges
             return new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"{about} has these settings already." };
         }
 
-        await update(Apply(config, changes));
-        return Done($"{about} changes {string.Join(", ", differences)}.");
+        return Done($"{about} changes {string.Join(", ", differences)}.", await update(Apply(config, changes)));
     }
+
+    /// <summary>With a warning if JetStream's answer is that of a dry run which could not ask the right region.</summary>
+    public static AdminResult Done(string message, JsonObject answer) => (string?)answer["unchecked"] is { } region
+        ? Done(message) with { Warnings = [$"The settings are not checked: {region} decides, and may refuse them. A dry run at one of its servers tells."] }
+        : Done(message);
 
     public static AdminResult Done(string message) => new() { Outcome = AdminOutcome.Done, Message = message };
 

@@ -53,8 +53,8 @@ internal sealed class ConsumerEndpoints(
     {
         var (stream, name) = (request.Stream, request.Consumer);
         var config = ConfigChanges.Apply(new JsonObject { ["durable_name"] = name, ["ack_policy"] = "explicit" }, request.Config);
-        await PutAsync(request, config, "create");
-        return ConfigChanges.Done(request.DryRun ? $"This would create consumer {name} of {stream}." : $"Consumer {name} of {stream} is created.");
+        var answer = await PutAsync(request, config, "create");
+        return ConfigChanges.Done(request.DryRun ? $"This would create consumer {name} of {stream}." : $"Consumer {name} of {stream} is created.", answer);
     }
 
     public async Task<AdminResult> UpdateAsync(ConsumerConfigRequest request)

@@ -20,7 +20,7 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream = null)
     public static bool IsName(string name) => name.Length > 0 && !name.Any(static letter => letter is '.' or '*' or '>' || char.IsWhiteSpace(letter));
 
     /// <summary>Sends a request about a stream, which has its account before it, or about one of its consumers.</summary>
-    /// <remarks>A dry run is for requests that create or update one. Its answer has no content.</remarks>
+    /// <remarks>A dry run is for requests that create or update one. Its answer has no settings.</remarks>
     /// <exception cref="AdminRefusedException">JetStream is off, or answers with an error.</exception>
     public Task<JsonObject> RequestAsync(string operation, string stream, string? consumer = null, JsonObject? body = null, bool dryRun = false)
     {

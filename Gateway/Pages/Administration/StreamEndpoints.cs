@@ -26,9 +26,10 @@ internal sealed class StreamEndpoints(
         var answer = await jetStream.RequestAsync("STREAM.CREATE", name, body: config, dryRun: request.DryRun);
         config = request.DryRun ? config : answer["config"]!.AsObject();
         var stored = config["subjects"] is JsonArray { Count: > 0 } list ? string.Join(", ", list) : null;
-        return ConfigChanges.Done(request.DryRun
+        var message = request.DryRun
             ? $"This would create stream {name}{(stored is null ? "" : $", which stores {stored}")}."
-            : $"Stream {name} is created{(stored is null ? "" : $", and stores {stored}")}.");
+            : $"Stream {name} is created{(stored is null ? "" : $", and stores {stored}")}.";
+        return ConfigChanges.Done(message, answer);
     }
 
     public async Task<AdminResult> UpdateAsync(StreamConfigRequest request)
@@ -48,7 +49,7 @@ internal sealed class StreamEndpoints(
                 : throw new AdminRefusedException(
                     AdminOutcome.Refused,
                     $"Stream {name} is moving to cluster {target}. Wait for that, or cancel the move with the placement {{\"cluster\":\"{home}\"}}."));
-        return result with { Warnings = [.. StreamLosses.Of(info, request, time.GetUtcNow())] };
+        return result with { Warnings = [.. result.Warnings, .. StreamLosses.Of(info, request, time.GetUtcNow())] };
     }
 
     public async Task<AdminResult> PurgeAsync(PurgeStreamRequest request)

@@ -293,6 +293,7 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
         [
             Large + """ --set placement={"cluster":"west"}""", """stream add APP/NEW --set placement={"cluster":"wset"}""", "stream add APP/NEW --subjects FAR",
             "stream edit APP/NEAR --subjects FAR", """stream edit APP/NEAR --max-msgs 1 --set placement={"cluster":"east"}""",
+            """stream edit APP/NEAR --max-msgs 1 --set placement={"tags":["inland"]}""",
         ];
         foreach (var command in refused)
         {
@@ -302,6 +303,11 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
         foreach (var command in passed)
         {
             await server.AdministerAsync($"{command} --dry-run");
+        }
+
+        foreach (var command in (string[])["stream add APP/FAR --subjects other", "stream edit APP/FAR --subjects NEAR", "consumer add APP/FAR c", passed[1]])
+        {
+            Assert.Contains("not checked: cluster east decides", await server.AdministerAsync($"{command} --dry-run"), StringComparison.Ordinal);
         }
 
         // A duplicate window beyond this region's limit.
