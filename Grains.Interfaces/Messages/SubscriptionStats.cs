@@ -41,4 +41,7 @@ public sealed record MemberView(
 
     /// <summary>Number of the subscription's unacknowledged messages, including those that no member currently holds.</summary>
     [Id(14)] public long SubscriptionPendingCount { get; init; }
+
+    /// <summary>Number of the messages that the subscription has yet to send; null from a leader before 0.5.0.</summary>
+    [Id(15)] public ulong? SubscriptionLag { get; init; }
 }

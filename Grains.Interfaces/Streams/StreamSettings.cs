@@ -59,7 +59,7 @@ public sealed record StreamSettings
     /// <summary>Creation time in Unix nanoseconds.</summary>
     [Id(18)] public long Created { get; init; }
 
-    /// <summary>The configuration as the client's protocol encodes it; the grains read only its storage and its persist mode.</summary>
+    /// <summary>The configuration as the client's protocol encodes it; the grains read only its storage, its persist mode and what it denies.</summary>
     [Id(19)] public byte[] Config { get; init; } = [];
 
     /// <summary>Assigned by the cluster from a counter that grows with each change of any stream.</summary>
@@ -144,6 +144,13 @@ public sealed record StreamSettings
 
     /// <summary>Whether the owner prefers a quick acknowledgement to one that waits for the disk.</summary>
     public bool AsksForSpeed() => IsInMemory() || Says("persist_mode"u8, "\"async\""u8);
+
+    /// <summary>Whether the configuration has set a flag, such as <c>deny_purge</c>.</summary>
+    public bool HasFlag(string field)
+    {
+        using var config = Config.Length == 0 ? null : JsonDocument.Parse(Config);
+        return config is not null && config.RootElement.TryGetProperty(field, out var value) && value.ValueKind == JsonValueKind.True;
+    }
 
     /// <summary>The settings of this stream while it is <see cref="StreamPhase.Restoring"/>: it gets its subjects and origins only at the end.</summary>
     public StreamSettings ForRestore() => new()

@@ -80,7 +80,7 @@ public sealed partial class ChannelAdministration(
             return await NotFoundAsync(channel);
         }
 
-        if (RefuseChange(channel) is { } refusal)
+        if (RefuseRemoval(channel, "deny_purge") is { } refusal)
         {
             return refusal;
         }
@@ -144,7 +144,7 @@ public sealed partial class ChannelAdministration(
             return await NotFoundAsync(channel);
         }
 
-        if (RefuseChange(channel) is { } refusal)
+        if (RefuseRemoval(channel, "deny_delete") is { } refusal)
         {
             return refusal;
         }
@@ -252,10 +252,18 @@ public sealed partial class ChannelAdministration(
         return first;
     }
 
-    private AdminResult? RefuseChange(string channel) =>
-        host.Registry.PlacementOf(new ChannelName(channel))?.Stream is { } stream && !stream.Allows(StreamUse.Change)
-            ? new AdminResult { Outcome = AdminOutcome.Refused, Message = $"Stream {stream.Name} is {stream.Phase.Describe()}." }
+    private AdminResult? RefuseRemoval(string channel, string denyingFlag)
+    {
+        var stream = host.Registry.PlacementOf(new ChannelName(channel))?.Stream;
+
+        // A stream without a creation time began as a channel. It has both flags from that, where they only keep JetStream's clients out.
+        var obstacle = stream is null ? null
+            : !stream.Allows(StreamUse.Change) ? $"is {stream.Phase.Describe()}"
+            : stream.IsSealed ? "is sealed"
+            : stream.Created != 0 && stream.HasFlag(denyingFlag) ? $"has {denyingFlag}"
             : null;
+        return obstacle is null ? null : new AdminResult { Outcome = AdminOutcome.Refused, Message = $"Stream {stream!.Name} {obstacle}." };
+    }
 
     private async Task<AdminResult> NotFoundAsync(string channel) =>
         ChannelAnswers.NotFound(channel, await host.Metadata.QueryAsync(machine => machine.Channels.Select(known => known.Key).ToList()));

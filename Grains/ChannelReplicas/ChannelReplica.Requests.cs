@@ -296,6 +296,18 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
         }
     }
 
+    /// <summary>Deletes one message, in the way of a channel or in that of a stream.</summary>
+    /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel, or it has ended.</exception>
+    internal async Task DeleteMessageAsync(ulong sequence)
+    {
+        var proposal = new DeletionProposal(_replica, this, sequence);
+        _replica.Post(proposal);
+        if (!await proposal.Applied)
+        {
+            await MessageRemoval.RemoveAsync(this, [sequence], isErasure: false);
+        }
+    }
+
     /// <summary>Removes messages from the stream by calling <paramref name="remove"/>, and returns the count that it reports.</summary>
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel, or it has ended.</exception>
     internal Task<ulong> RemoveAsync(Func<StreamTail, ulong> remove, ulong next = 0, bool isRoutine = false)

@@ -3,6 +3,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Records;
@@ -43,6 +44,9 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
 
     /// <summary>Null unless the channel is a log of MQTT.</summary>
     public RefusedRuns? RefusedRuns { get; set; }
+
+    /// <summary>The messages of <see cref="DeletionProposal"/>s that are not applied yet.</summary>
+    public List<ulong> Deleting => field ??= [];
 
     public ChannelLimits Limits { get; set; } = limits;
 
@@ -96,6 +100,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         }
 
         stream.Subjects.TrimBelow(_firstSequence);
+        stream.HideDeleted(machine.Deleted.Ranges.Concat(Deleting.Select(static sequence => new SequenceRange(sequence, sequence))));
         stream.Sources.Load(machine.Sources);
         stream.Messages = this;
         (Stream, Early) = (stream, null);

@@ -40,23 +40,23 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
     public async Task WhenRemovedAsync() => await await channel.Replica.QueryAsync(() => _removal);
 
     /// <summary>
-    /// As the leader: removes the messages that an operator deleted while the stream was only a channel. They are still in its index, where they would be
-    /// counted, and a limit would keep them in place of real ones.
+    /// As the leader: removes the messages that an operator deleted while the stream was only a channel. Until then they count against its limits, which
+    /// would keep them in place of real ones.
     /// </summary>
     public void RemoveDeleted()
     {
-        if (channel.Machine is not { Deleted.IsEmpty: false, IsEnded: false } || channel.Tail?.Stream is not { HasRemovedDeleted: false } stream
-            || channel.Hold.IsResting || services.Level.InForce < FormatLevels.RemovedTwice)
+        if (channel.Tail is not { Stream: { HasHidden: true } stream } tail || channel.Machine.IsEnded || channel.Hold.IsResting
+            || services.Level.InForce < FormatLevels.RemovedTwice)
         {
             return;
         }
 
-        stream.RemoveDeleted(channel.Machine.Deleted.Ranges);
+        stream.RemoveHidden(tail.Holds);
         if (channel.TakeRemoved() is { } entry)
         {
             // It is proposed at once, so that no trim comes first.
             channel.Replica.Propose(entry);
-            _removal = Task.WhenAll(_removal, WhenProposedIsAppliedAsync());
+            NoteRemoval(WhenProposedIsAppliedAsync());
         }
     }
 
@@ -129,9 +129,11 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
         if (MustRemove)
         {
             _isRemoving = true;
-            _removal = RemoveDoneAsync();
+            NoteRemoval(RemoveDoneAsync());
         }
     }
+
+    private void NoteRemoval(Task removal) => _removal = _removal.IsCompleted ? removal : Task.WhenAll(_removal, removal);
 
     private async Task RemoveDoneAsync()
     {

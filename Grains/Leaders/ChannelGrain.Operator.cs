@@ -39,21 +39,15 @@ public sealed partial class ChannelGrain
         var change = await channel.QueryAsync(machine => new ChannelChange
         {
             Outcome = !machine.Holds(sequence) ? ChannelChangeOutcome.Gone
-                : machine.Deleted.Ranges.Count >= MaxDeletedRanges ? ChannelChangeOutcome.TooMany
+                : channel.Stream is null && machine.Deleted is { Ranges.Count: >= MaxDeletedRanges } deleted
+                    && !deleted.Contains(sequence - 1) && !deleted.Contains(sequence + 1) ? ChannelChangeOutcome.TooMany
                 : ChannelChangeOutcome.Done,
             FirstSequence = machine.FirstSequence,
             LastSequence = machine.LastSequence,
         });
         if (!dryRun && change.Outcome == ChannelChangeOutcome.Done)
         {
-            if (channel.Stream is null)
-            {
-                await channel.ProposeAsync(new ChannelCommand { DeleteMessage = new DeleteMessage { Sequence = sequence } });
-            }
-            else
-            {
-                await MessageRemoval.RemoveAsync(channel, [sequence], isErasure: false);
-            }
+            await channel.DeleteMessageAsync(sequence);
         }
 
         return change;

@@ -57,7 +57,7 @@ public sealed class ChannelReader(ReplicaHost host, SiloDeliveries deliveries, I
             machine.LastSequence == 0 ? 0 : machine.FirstSequence,
             machine.LastSequence,
             machine.SubscriptionCount,
-            views)
+            views.ConvertAll(view => view with { SubscriptionLag = machine.CountMessages(view.SubscriptionLastSent + 1, machine.LastSequence) }))
         {
             Mirror = machine.Mirror,
         });

@@ -29,7 +29,11 @@ internal static class StreamLosses
         if (discardsOld && Limit("max_bytes", evenIfKept: IsChanged("discard")) is { } room && (long)state["bytes"]! is var bytes && bytes > room)
         {
             var count = Math.Max(1, held - (long)((double)held * room / bytes));
-            yield return Loss("about ", count, $"the oldest, to fit max_bytes{(count < held ? "; more if they are smaller than the rest" : "")}");
+
+            // The bytes of a channel include those of its deleted messages, which go first.
+            var hasDeleted = (long?)state["last_seq"] - (long?)state["first_seq"] + 1 - ((long?)state["num_deleted"] ?? 0) > held;
+            yield return hasDeleted ? Loss("up to about ", count, "the oldest, if it does not fit max_bytes without its deleted ones")
+                : Loss("about ", count, $"the oldest, to fit max_bytes{(count < held ? "; more if they are smaller than the rest" : "")}");
         }
 
         if (Limit("max_age") is { } age && now.AddTicks(-(age / TimeSpan.NanosecondsPerTick)) is var bound && IsBefore("first_ts", bound))

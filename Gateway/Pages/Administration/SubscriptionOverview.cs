@@ -48,7 +48,7 @@ internal sealed record SubscriptionOverview
             State = any.IsOffline ? SubscriptionHealth.Offline : members.All(static member => member.IsStalled) ? SubscriptionHealth.Stalled
                 : SubscriptionHealth.Active,
             LastSent = any.SubscriptionLastSent,
-            Lag = channel.LastSequence - Math.Min(passed, channel.LastSequence),
+            Lag = any.SubscriptionLag ?? channel.LastSequence - Math.Min(passed, channel.LastSequence),
             Pending = any.SubscriptionPendingCount,
             Members = [.. members.Select(SubscriptionMember.Of)],
         };

@@ -128,8 +128,17 @@ public sealed class ReleasedSiteTests : IAsyncDisposable
         await StartAsync("hub", HubWith(""));
         await PublishAsync("hub", "busy");
         Assert.False(await HasGapAsync("busy"));
+
+        // Readers pass over them at any level.
+        var shown = await _sites["hub"].Client.AskJetStreamAsync("STREAM.INFO.raising", """{"subjects_filter":">"}""");
+        Assert.Equal(2, shown.GetProperty("state").GetProperty("subjects").GetProperty("raising").GetInt32());
+        await _sites["hub"].Process.AdministerAsync("channel delete-message raising 3");
+        var newest = await _sites["hub"].Client.AskJetStreamAsync("STREAM.MSG.GET.raising", """{"last_by_subj":"raising"}""");
+        Assert.Equal(1, newest.GetProperty("message").GetProperty("seq").GetInt32());
+
         await _sites["hub"].Process.AdministerAsync("stream edit raising --max-msgs 9");
-        Assert.True(await HasGapAsync("quiet"));
+        Assert.Equal(5, (await _sites["hub"].Process.GetPageAsync("/bayou/cluster")).GetProperty("level").GetInt32());
+        await Traffic.UntilAsync("the removal without traffic", () => HasGapAsync("quiet"));
         await Traffic.UntilAsync("the removal", async () =>
         {
             await PublishAsync("hub", "busy");

@@ -1,3 +1,4 @@
+using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -12,6 +13,10 @@ namespace Bayou.ProcessTests.Administration;
 [Trait("Stage", "extended")]
 public sealed class ChannelGapTests
 {
+    private const string Capture = """--set metadata={"bayou.capture":"on"}""";
+
+    private static readonly HttpClient Http = new();
+
     /// <summary>A new stream takes publishes while it is still being read, and each applies its limits.</summary>
     [Fact]
     public async Task A_deleted_message_pushes_no_other_out_of_a_new_limit_under_traffic()
@@ -38,6 +43,86 @@ public sealed class ChannelGapTests
         Assert.Equal(1, (await nats.AskJetStreamAsync("STREAM.INFO.orders")).GetProperty("state").GetProperty("first_seq").GetInt32());
     }
 
+    [Fact]
+    public async Task Deletions_that_meet_the_change_to_a_stream_all_leave_its_limits()
+    {
+        const int Count = 300, Operators = 8;
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(nats, "writer");
+        foreach (var channel in Enumerable.Range(0, 40).Select(static round => $"c{round}"))
+        {
+            await client.PublishAsync(channel, 1, Count);
+            await DeleteAsync(server, channel, Count);
+            var (next, capturing) = (Count, CaptureAsync(nats, channel));
+            await Task.WhenAll(Enumerable.Range(0, Operators).Select(async _ =>
+            {
+                while (!capturing.IsCompleted && Volatile.Read(ref next) > 2 * Operators)
+                {
+                    await DeleteAsync(server, channel, Interlocked.Decrement(ref next));
+                }
+            }));
+            await capturing;
+            Assert.Equal(Count + 1 - next, (await nats.AskJetStreamAsync($"STREAM.INFO.{channel}")).GetProperty("state").GetProperty("num_deleted").GetInt32());
+        }
+    }
+
+    [Fact]
+    public async Task Figures_and_warnings_leave_deleted_messages_out()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(nats, "reader");
+        await (await client.SubscribeAsync("orders", static request => request.DurableName = "work")).CloseAsync();
+        await client.PublishAsync("orders", 1, 6);
+        await DeleteAsync(server, "orders", 3);
+
+        var listed = JsonElement.Parse(await server.AdministerAsync("channel subscriptions --json"));
+        Assert.Equal(5, listed.GetProperty("subscriptions")[0].GetProperty("lag").GetInt32());
+        Assert.Contains("up to", await server.AdministerAsync($"stream edit orders {Capture} --max-bytes 100 --dry-run"), StringComparison.Ordinal);
+        var answer = await CaptureAsync(nats, "orders", retention: "interest");
+        Assert.Equal(1, answer.GetProperty("state").GetProperty("num_deleted").GetInt32());
+    }
+
+    [Fact]
+    public async Task The_limit_on_gaps_refuses_only_a_further_gap_of_a_channel()
+    {
+        const int Gaps = 10_000;
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await (await StanClient.ConnectAsync(nats, "writer")).PublishAsync("orders", 1, (2 * Gaps) + 9);
+        await Parallel.ForAsync(1, Gaps + 1, async (gap, _) => await DeleteAsync(server, "orders", 2 * gap));
+
+        await server.AdministerAsync($"channel delete-message orders {(2 * Gaps) + 5}", exitCode: 1);
+        await DeleteAsync(server, "orders", (2 * Gaps) + 1);
+        await CaptureAsync(nats, "orders");
+        await DeleteAsync(server, "orders", (2 * Gaps) + 5);
+    }
+
+    [Fact]
+    public async Task Commands_for_channels_remove_nothing_that_a_stream_protects()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await (await StanClient.ConnectAsync(nats, "writer")).PublishAsync("orders", 1, 3);
+        await CaptureAsync(nats, "orders");
+        await DeleteAsync(server, "orders", 2);
+        await server.AdministerAsync("stream edit orders --set sealed=true");
+        await nats.AskJetStreamAsync("STREAM.CREATE.AUDIT", """{"name":"AUDIT","deny_delete":true,"deny_purge":true}""");
+        await nats.RequestAsync("AUDIT", []);
+
+        foreach (var (command, reason) in ((string, string)[])[
+            ("purge orders", "is sealed"), ("delete-message orders 1", "is sealed"),
+            ("purge *AUDIT", "has deny_purge"), ("delete-message *AUDIT 1", "has deny_delete")])
+        {
+            Assert.Contains(reason, await server.AdministerAsync($"channel {command}", exitCode: 1), StringComparison.Ordinal);
+        }
+    }
+
     [Theory, InlineData(0), InlineData(2), InlineData(4), InlineData(null)]
     public async Task Deleted_messages_are_neither_counted_nor_kept_nor_the_newest(int? deletedBeforeStream)
     {
@@ -52,7 +137,7 @@ public sealed class ChannelGapTests
         {
             // A limit that holds exactly the messages that are left.
             var limit = $" --max-msgs {9 - place}";
-            commands.Insert(place, """stream edit orders --set metadata={"bayou.capture":"on"} --set deny_purge=false""" + limit);
+            commands.Insert(place, $"stream edit orders {Capture} --set deny_purge=false{limit}");
         }
 
         foreach (var command in commands)
@@ -98,5 +183,18 @@ public sealed class ChannelGapTests
         // Each payload is its sequence.
         async Task<string> ShowAsync(int last) =>
             string.Concat((await Programs.RunAsync(Show(last))).Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(static line => line[^1]));
+    }
+
+    private static async Task DeleteAsync(ServerProcess server, string channel, int sequence)
+    {
+        using var answer = await Http.PostAsJsonAsync(new Uri(server.Monitoring, "/bayou/channels/delete_message"), new { channel, sequence });
+        answer.EnsureSuccessStatusCode();
+    }
+
+    private static async Task<JsonElement> CaptureAsync(NatsConnection nats, string channel, string retention = "limits")
+    {
+        var config = JsonObject.Create((await nats.AskJetStreamAsync($"STREAM.INFO.{channel}")).GetProperty("config"))!;
+        (config["retention"], config["metadata"]!["bayou.capture"]) = (retention, "on");
+        return await nats.AskJetStreamAsync($"STREAM.UPDATE.{channel}", config.ToJsonString());
     }
 }
