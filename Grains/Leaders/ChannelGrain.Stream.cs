@@ -76,7 +76,7 @@ public sealed partial class ChannelGrain : IStreamGrain
         var filter = purge.Subject is { } subject ? new SubjectFilter(Encoding.UTF8.GetBytes(subject)) : SubjectFilter.All;
         var next = purge.Subject is null or ChannelPattern.All && purge.Before <= channel.LastSequence + MaxSkipped ? purge.Before : 0;
         var count = await channel.RemoveAsync(
-            stream => stream.Purge(filter, purge.Before, purge.Keep) + PurgeOthers(stream, purge), next);
+            stream => stream.Purge(filter, purge.Before, purge.Keep, channel.Machine.Deleted) + PurgeOthers(stream, purge), next);
         await channel.ReachesAsync(Math.Max(next, 1) - 1, channel.Mirror == MirrorStage.Copying ? TimeSpan.Zero : channel.CommitTimeout);
         var purgedTo = await channel.QueryStreamAsync(stream => stream.Subjects.TryFindNext(filter, 0, out var left) ? left - 1 : channel.LastSequence);
         await deliveries.ConsumersOf(channel.Group)!.PassPurgedAsync(purge.Subject ?? ChannelPattern.All, purgedTo);

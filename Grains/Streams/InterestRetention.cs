@@ -33,7 +33,10 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// <summary>Messages that are due, and finished although no position shows it.</summary>
     private readonly List<Finished> _finished = [];
 
-    /// <summary>The same for single acks, whatever the consumer's filter is by now.</summary>
+    /// <summary>Messages that were let in for a reader that has left since, and are not applied yet; oldest first.</summary>
+    private readonly Queue<(SubjectFilter Filter, SequenceRange Sequences)> _late = new();
+
+    /// <summary>As <see cref="_finished"/>, for single acks, whatever the consumer's filter is by now.</summary>
     private readonly RangeSet _acknowledged = new();
 
     /// <summary>Those of them that a consumer of a work queue has acknowledged. The consumer that has their subject by now no longer needs them.</summary>
@@ -50,7 +53,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     private bool _isUnreadable;
 
     /// <summary>Whether there are messages to check. After a read failure, checking resumes when a consumer progresses or changes.</summary>
-    public bool IsDue => !_due.IsEmpty && !_isUnreadable;
+    public bool IsDue => (!_due.IsEmpty || IsLateApplied) && !_isUnreadable;
 
     /// <summary>Streams that mirror or source this one. Each needs a message until it reports that it is past it.</summary>
     public StreamCopier[] Copiers
@@ -65,6 +68,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
                     var all = new RangeSet();
                     all.Add(new SequenceRange(1, machine.LastSequence));
                     _finished.Add(new Finished(need.Filter, all, By: null));
+                    NoteLate(need.Filter);
                 }
             }
 
@@ -75,6 +79,8 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
             OnConsumersChanged();
         }
     }
+
+    private bool IsLateApplied => _late.TryPeek(out var late) && late.Sequences.Last <= machine.LastSequence;
 
     private PatternTree<InterestedReader> Needs => _needs ??= CollectNeeds();
 
@@ -188,6 +194,14 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     public ulong RemoveDone()
     {
         _owing.RemoveAll(static need => !need.MayOweBesideFilter);
+        while (IsLateApplied)
+        {
+            var ((filter, sequences), done) = (_late.Dequeue(), new RangeSet());
+            done.Add(sequences);
+            _finished.Add(new Finished(filter, done, By: null));
+            LookAt(sequences);
+        }
+
         var removed = 0ul;
         for (var looks = 0; looks < MaxPerTurn && IsDue;)
         {
@@ -327,6 +341,11 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
             LookAt(need.Filter, machine.LastSequence);
         }
 
+        if (isRemoved && isOfInterest && consumer.Consumer is not { IsVolatile: true })
+        {
+            NoteLate(need.Filter);
+        }
+
         if (_due.IsEmpty || consumer.Consumer is { IsVolatile: true })
         {
             return;
@@ -348,6 +367,14 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
 
         _finished.Add(new Finished(need.Filter, done, By: null));
+    }
+
+    private void NoteLate(SubjectFilter filter)
+    {
+        if (stream.Messages.NextSequence - 1 is var last && last > machine.LastSequence)
+        {
+            _late.Enqueue((filter, new SequenceRange(machine.LastSequence + 1, last)));
+        }
     }
 
     private void LookAt(SequenceRange range) =>

@@ -29,9 +29,6 @@ internal sealed partial class StreamTail
 
     /// <summary>Sequences of the schedules in the batch that is being judged, whose messages cannot be read yet.</summary>
     private readonly List<ulong> _newSchedules = [];
-
-    /// <summary>The sizes of the messages that <see cref="HideDeleted"/> has taken out of the index, by sequence; null if there are none.</summary>
-    private Dictionary<ulong, uint>? _hidden;
     private Counters? _counters;
     private RepeatedMessages? _repeated;
     private FrozenSet<string> _sourceKeys = FrozenSet<string>.Empty;
@@ -83,8 +80,8 @@ internal sealed partial class StreamTail
     /// <summary>Called for each message to republish once it is stored, with its sequence and the previous sequence of its subject.</summary>
     public Action<ulong, ulong> Republish { get; set; } = static (_, _) => { };
 
-    /// <summary>Whether <see cref="RemoveHidden"/> has work.</summary>
-    public bool HasHidden => _hidden is not null;
+    /// <summary>Whether <see cref="RemoveDeleted"/> has run. A stream gets no further such messages.</summary>
+    public bool HasRemovedDeleted { get; private set; }
 
     /// <summary>Whether <see cref="RemoveExcess"/> may find something.</summary>
     public bool MayHaveExcess => _uncheckedBehind is not null || _overfull.Count > 0;
@@ -244,12 +241,6 @@ internal sealed partial class StreamTail
     {
         if (!_subjects.Remove(subject, sequence, out var size))
         {
-            // Retention must be able to pass a hidden message, even if the level is never raised.
-            if (_hidden?.Remove(sequence, out size) == true)
-            {
-                _removed.Add((sequence, size));
-            }
-
             return false;
         }
 
@@ -258,37 +249,31 @@ internal sealed partial class StreamTail
         return true;
     }
 
-    /// <summary>Takes the messages that were deleted from a channel of NATS Streaming out of the index. They have no subject of their own.</summary>
-    public void HideDeleted(IEnumerable<SequenceRange> ranges)
+    /// <summary>Removes the messages that were deleted from a channel of NATS Streaming. They have no subject of their own.</summary>
+    public void RemoveDeleted(IEnumerable<SequenceRange> ranges)
     {
+        HasRemovedDeleted = true;
         foreach (var range in ranges)
         {
             for (var sequence = range.First; sequence <= range.Last; sequence++)
             {
-                if (_subjects.Remove(_messageSubjects.Default, sequence, out var size))
-                {
-                    (_hidden ??= [])[sequence] = size;
-                }
+                Remove(_messageSubjects.Default, sequence);
             }
         }
     }
 
-    /// <summary>Removes the hidden messages that no trim has passed, so that they no longer count against the limits.</summary>
-    public void RemoveHidden(Predicate<ulong> isHeld)
-    {
-        _removed.AddRange(_hidden!.Where(one => isHeld(one.Key)).Select(static one => (one.Key, one.Value)));
-        _hidden = null;
-    }
-
     /// <summary>Removes the messages that match a filter: those below a sequence, or all but the newest <c>keep</c>. Returns their number.</summary>
-    public ulong Purge(SubjectFilter filter, ulong before, ulong keep)
+    /// <remarks>A channel that became a stream before 0.5.0 may still have <paramref name="deleted"/> messages in its index. They do not count.</remarks>
+    public ulong Purge(SubjectFilter filter, ulong before, ulong keep, RangeSet? deleted = null)
     {
         var found = _subjects.MatchingMessages(filter, before == 0 ? ulong.MaxValue : before).ToList();
         if (keep > 0)
         {
             found.Sort(static (one, other) => one.Sequence.CompareTo(other.Sequence));
-            var keptCount = (int)Math.Min(keep, (ulong)found.Count);
-            found.RemoveRange(found.Count - keptCount, keptCount);
+            for (; keep > 0 && found is [.., var newest]; found.RemoveAt(found.Count - 1))
+            {
+                keep -= deleted?.Contains(newest.Sequence) == true ? 0UL : 1;
+            }
         }
 
         if (found.Count > 0)
@@ -299,7 +284,7 @@ internal sealed partial class StreamTail
             Matches?.OnRemoving(found);
         }
 
-        return (ulong)found.Count;
+        return (ulong)(found.Count - (deleted is { IsEmpty: false } ? found.Count(one => deleted.Contains(one.Sequence)) : 0));
     }
 
     /// <summary>

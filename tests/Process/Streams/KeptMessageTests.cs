@@ -32,6 +32,26 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
     }
 
     [Fact]
+    public async Task MessagesUnderWayToTheLastConsumerOfAnInterestStream_GoWithIt()
+    {
+        await using var client = await FillAsync("\"retention\":\"interest\",");
+        for (var round = 0; round < 10; round++)
+        {
+            await client.PutConsumerAsync(_origin);
+            var deleting = client.Connection.AskJetStreamAsync($"CONSUMER.DELETE.{_origin}.c");
+            await Task.WhenAll(Enumerable.Range(0, 10).Select(async _ =>
+            {
+                while (!deleting.IsCompleted)
+                {
+                    await PublishAsync(client, "late");
+                }
+            }));
+            await deleting;
+            await client.ExpectAsync(_origin, "");
+        }
+    }
+
+    [Fact]
     [Trait("Stage", "extended")]
     public async Task JobsThatASourceStartsBehindOrSetsAside_StayInTheQueue_AfterARestartToo()
     {

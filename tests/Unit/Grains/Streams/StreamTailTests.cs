@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Gateway.Channels;
+using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
@@ -311,6 +312,18 @@ public sealed class StreamTailTests : IDisposable
         _stream.ApplyRemoved();
         Assert.Equal(left, _stream.Messages);
         Assert.Equal(0UL, _stream.Stream.Purge(new SubjectFilter(Encoding.UTF8.GetBytes(filter)), before, keep));
+    }
+
+    [Fact]
+    public void Purge_NeitherKeepsNorCountsWhatWasDeletedFromTheChannel()
+    {
+        _stream.Publish(["orders.a", "orders.a", "orders.a", "orders.a", "orders.a"]);
+        var deleted = new RangeSet();
+        deleted.Add(new(1, 1));
+        deleted.Add(new(5, 5));
+        Assert.Equal(1UL, _stream.Stream.Purge(SubjectFilter.All, before: 0, keep: 2, deleted));
+        _stream.ApplyRemoved();
+        Assert.Equal([3, 4, 5], _stream.Messages);
     }
 
     /// <summary>By the silo that leads when the limit is lowered, or by the next one if that did not come to it.</summary>
