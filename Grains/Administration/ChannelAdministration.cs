@@ -256,7 +256,7 @@ public sealed partial class ChannelAdministration(
     {
         var stream = host.Registry.PlacementOf(new ChannelName(channel))?.Stream;
 
-        // A stream without a creation time began as a channel. It has both flags from that, where they only keep JetStream's clients out.
+        // A stream without a creation time began as a channel. It inherits both flags, which there only keep JetStream's clients out.
         var obstacle = stream is null ? null
             : !stream.Allows(StreamUse.Change) ? $"is {stream.Phase.Describe()}"
             : stream.IsSealed ? "is sealed"

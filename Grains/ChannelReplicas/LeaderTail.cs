@@ -3,7 +3,6 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
-using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Records;
@@ -100,7 +99,6 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         }
 
         stream.Subjects.TrimBelow(_firstSequence);
-        stream.HideDeleted(machine.Deleted.Ranges.Concat(Deleting.Select(static sequence => new SequenceRange(sequence, sequence))));
         stream.Sources.Load(machine.Sources);
         stream.Messages = this;
         (Stream, Early) = (stream, null);

@@ -1,5 +1,6 @@
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Streams;
 using Bayou.Replication;
@@ -40,18 +41,18 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
     public async Task WhenRemovedAsync() => await await channel.Replica.QueryAsync(() => _removal);
 
     /// <summary>
-    /// As the leader: removes the messages that an operator deleted while the stream was only a channel. Until then they count against its limits, which
-    /// would keep them in place of real ones.
+    /// As the leader: removes the messages that an operator deleted while the stream was only a channel. They are still in its index, where they would be
+    /// counted, and a limit would keep them in place of real ones.
     /// </summary>
     public void RemoveDeleted()
     {
-        if (channel.Tail is not { Stream: { HasHidden: true } stream } tail || channel.Machine.IsEnded || channel.Hold.IsResting
-            || services.Level.InForce < FormatLevels.RemovedTwice)
+        if (channel.Tail is not { Stream: { HasRemovedDeleted: false } stream } tail || (channel.Machine.Deleted.IsEmpty && tail.Deleting is [])
+            || channel.Machine.IsEnded || channel.Hold.IsResting || services.Level.InForce < FormatLevels.RemovedTwice)
         {
             return;
         }
 
-        stream.RemoveHidden(tail.Holds);
+        stream.RemoveDeleted(channel.Machine.Deleted.Ranges.Concat(tail.Deleting.Select(static sequence => new SequenceRange(sequence, sequence))));
         if (channel.TakeRemoved() is { } entry)
         {
             // It is proposed at once, so that no trim comes first.

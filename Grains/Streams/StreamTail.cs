@@ -80,7 +80,7 @@ internal sealed partial class StreamTail
     /// <summary>Called for each message to republish once it is stored, with its sequence and the previous sequence of its subject.</summary>
     public Action<ulong, ulong> Republish { get; set; } = static (_, _) => { };
 
-    /// <summary>Whether <see cref="RemoveDeleted"/> has run. A stream gets no further such messages.</summary>
+    /// <summary>Whether <see cref="RemoveDeleted"/> has run. The leader of a stream proposes no further such deletions.</summary>
     public bool HasRemovedDeleted { get; private set; }
 
     /// <summary>Whether <see cref="RemoveExcess"/> may find something.</summary>

@@ -117,11 +117,11 @@ public sealed class ReleasedSiteTests : IAsyncDisposable
     {
         await StartAsync("hub", HubWith(""), isReleased: true);
         var writer = await StanClient.ConnectAsync(_sites["hub"].Client, cluster: "hub");
-        foreach (var channel in (string[])["busy", "quiet", "raising"])
+        foreach (var channel in (string[])["busy", "quiet", "raising", "purged"])
         {
             await writer.PublishAsync(channel, 1, 3);
             await _sites["hub"].Process.AdministerAsync($"channel delete-message {channel} 2");
-            await _sites["hub"].Process.AdministerAsync($$"""stream edit {{channel}} --set metadata={"bayou.capture":"on"}""");
+            await _sites["hub"].Process.AdministerAsync($$"""stream edit {{channel}} --set metadata={"bayou.capture":"on"} --set deny_purge=false""");
         }
 
         await KillAsync("hub");
@@ -129,12 +129,9 @@ public sealed class ReleasedSiteTests : IAsyncDisposable
         await PublishAsync("hub", "busy");
         Assert.False(await HasGapAsync("busy"));
 
-        // Readers pass over them at any level.
-        var shown = await _sites["hub"].Client.AskJetStreamAsync("STREAM.INFO.raising", """{"subjects_filter":">"}""");
-        Assert.Equal(2, shown.GetProperty("state").GetProperty("subjects").GetProperty("raising").GetInt32());
-        await _sites["hub"].Process.AdministerAsync("channel delete-message raising 3");
-        var newest = await _sites["hub"].Client.AskJetStreamAsync("STREAM.MSG.GET.raising", """{"last_by_subj":"raising"}""");
-        Assert.Equal(1, newest.GetProperty("message").GetProperty("seq").GetInt32());
+        // Below that level they must still leave with the others.
+        await _sites["hub"].Process.AdministerAsync("stream purge purged");
+        Assert.Equal(0, (await _sites["hub"].Client.AskJetStreamAsync("STREAM.INFO.purged")).GetProperty("state").GetProperty("bytes").GetInt32());
 
         await _sites["hub"].Process.AdministerAsync("stream edit raising --max-msgs 9");
         Assert.Equal(5, (await _sites["hub"].Process.GetPageAsync("/bayou/cluster")).GetProperty("level").GetInt32());
