@@ -25,7 +25,8 @@ internal sealed partial class StreamRequests
         };
     }
 
-    public async Task<ApiError?> CheckUpdateAsync(string name, StreamConfig requested)
+    /// <summary>The result for a move without an obstacle here is <see cref="Passed"/>.</summary>
+    public async Task<object?> CheckUpdateAsync(string name, StreamConfig requested)
     {
         if (await FindAsync(name) is not { } stream)
         {
@@ -39,9 +40,11 @@ internal sealed partial class StreamRequests
 
         var (current, config, error) = await UnlessAbsentAsync(stream, () => CompleteUpdateAsync(stream, requested));
         return error is not null || (stream.Move is not null && config.Placement?.Cluster != ClusterName) ? error
-            : FindOtherCluster(config) is { } target && target != current.Placement?.Cluster ? RefuseMove(account.SuperCluster!, stream, config, target)
-            : await FindClusterForTagsAsync(stream, config) is { } other ? RefuseMove(account.SuperCluster!, stream, config, other)
+            : FindOtherCluster(config) is { } target && target != current.Placement?.Cluster ? CheckMove(target, $"cluster {target}")
+            : await FindClusterForTagsAsync(stream, config) is { } other ? CheckMove(other, "another cluster")
             : await CheckStayingAsync(stream, config);
+
+        object CheckMove(string cluster, string deciding) => RefuseMove(account.SuperCluster!, stream, config, cluster) ?? (object)new Passed(deciding);
     }
 
     /// <summary>Any cluster that a stream might move to, because its own lacks the new tags; null if it would stay.</summary>

@@ -43,7 +43,7 @@ internal static class ConfigChanges
 
     /// <summary>With a warning if JetStream's answer is that of a dry run which could not ask the right region.</summary>
     public static AdminResult Done(string message, JsonObject answer) => (string?)answer["unchecked"] is { } region
-        ? Done(message) with { Warnings = [$"The settings are not checked: {region} decides, and may refuse them. A dry run at one of its servers tells."] }
+        ? Done(message) with { Warnings = [$"The settings are not checked: {region} decides, and may refuse them."] }
         : Done(message);
 
     public static AdminResult Done(string message) => new() { Outcome = AdminOutcome.Done, Message = message };

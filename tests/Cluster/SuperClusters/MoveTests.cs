@@ -300,14 +300,14 @@ public sealed class MoveTests(MoveTests.TwoRegions regions) : IClassFixture<Move
             Assert.Equal(await server.AdministerAsync(command, exitCode: 1), await server.AdministerAsync($"{command} --dry-run", exitCode: 1));
         }
 
-        foreach (var command in passed)
+        string[] decidedElsewhere =
+        [
+            "stream add APP/FAR --subjects other", "stream edit APP/FAR --subjects NEAR", "consumer add APP/FAR c", .. passed,
+            """stream edit APP/NEAR --set placement={"cluster":"east"}""",
+        ];
+        foreach (var command in decidedElsewhere)
         {
-            await server.AdministerAsync($"{command} --dry-run");
-        }
-
-        foreach (var command in (string[])["stream add APP/FAR --subjects other", "stream edit APP/FAR --subjects NEAR", "consumer add APP/FAR c", passed[1]])
-        {
-            Assert.Contains("not checked: cluster east decides", await server.AdministerAsync($"{command} --dry-run"), StringComparison.Ordinal);
+            Assert.Matches("not checked: (cluster east|another cluster) decides", await server.AdministerAsync($"{command} --dry-run"));
         }
 
         // A duplicate window beyond this region's limit.
