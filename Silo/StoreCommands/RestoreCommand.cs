@@ -58,7 +58,8 @@ internal static class RestoreCommand
             : outside.Files.OpenRead(from);
         var backup = file is null ? null : new BackupReader(file, check: check);
         var (clusterId, takenAt) = backup is null ? (generation!.ClusterId, generation.TakenAt) : (backup.ClusterId, backup.TakenAt);
-        await output.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"Backup of cluster id \"{clusterId}\", of {takenAt:u}"));
+        await output.WriteLineAsync(string.Create(
+            CultureInfo.InvariantCulture, $"Backup of cluster id \"{clusterId}\", of {takenAt:u}. That id is for NATS Streaming, and no cluster name."));
         if (check.FindOtherId(clusterId) is { } refusal)
         {
             throw new IOException(refusal);

@@ -165,6 +165,10 @@ public sealed record GatewayOptions
     public bool IsOpen => !Operator.IsUsed && Callout is null && (User ?? NoAuthUser ?? AuthToken) is null
         && Accounts is [{ Name: var only }] && only == SystemAccount && Users.All(user => user.Account == only);
 
+    /// <summary>Whether a login of the client port may lead into the global account.</summary>
+    public bool HasGlobalClients => !Operator.IsUsed && (IsOpen || Users.Count == 0 || Callout is not null || (User ?? AuthToken) is not null
+        || Users.Any(static user => user.Account == AccountNames.Global));
+
     /// <summary>Whether clients must give credentials.</summary>
     public bool IsLoginRequired => User is not null || AuthToken is not null || Users.Count > 0 || Operator.IsUsed || Callout is not null;
 

@@ -13,8 +13,8 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream = null)
     /// <summary>JetStream's code for an account without it. Its status is that of a server that cannot answer now.</summary>
     private const int NotEnabledForAccount = 10039;
 
-    private const string RoomAdvice =
-        " Its max_bytes, together with those of the other streams, must fit into max_file_store or max_memory_store, and into the limits of its account.";
+    private const string RoomAdvice = " Its max_bytes must fit into max_file_store or max_memory_store, and into the limits of its account."
+        + " Those of the other streams count too in an account, and on a single server.";
 
     /// <summary>A name becomes a token of a subject, so one with a dot would make another request of it.</summary>
     public static bool IsName(string name) => name.Length > 0 && !name.Any(static letter => letter is '.' or '*' or '>' || char.IsWhiteSpace(letter));

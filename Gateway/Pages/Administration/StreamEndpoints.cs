@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
@@ -7,7 +8,8 @@ namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>The page of one stream, and the actions on streams.</summary>
 internal sealed class StreamEndpoints(
-    JetStreamCalls jetStream, IMessageAdministration messages, IChannelAdministration channels, TimeProvider time, StreamHistory? history = null)
+    JetStreamCalls jetStream, IMessageAdministration messages, IChannelAdministration channels, CurrentSettings settings, TimeProvider time,
+    StreamHistory? history = null)
 {
     private const int MaxNamed = 5;
 
@@ -29,7 +31,11 @@ internal sealed class StreamEndpoints(
         var message = request.DryRun
             ? $"This would create stream {name}{(stored is null ? "" : $", which stores {stored}")}."
             : $"Stream {name} is created{(stored is null ? "" : $", and stores {stored}")}.";
-        return ConfigChanges.Done(message, answer);
+        var result = ConfigChanges.Done(message, answer);
+        return name != ChannelKey.Parse(name).Name || settings.Options.HasGlobalClients ? result : result with
+        {
+            Warnings = [.. result.Warnings, $"It is in the global account, which has no users here. For a stream of another account write ACCOUNT/{name}."],
+        };
     }
 
     public async Task<AdminResult> UpdateAsync(StreamConfigRequest request)

@@ -105,8 +105,10 @@ internal static class Troubles
 
         if (Find(static reader => reader is { IsConsumer: true, IsStalled: true, IsStuck: false }) is [var stalled, ..] allStalled)
         {
+            var stuckCount = Find(static reader => reader is { IsConsumer: true, IsStalled: true, IsStuck: true }).Count;
+            var state = $"{(allStalled.Count > 1 ? "are" : "is")} stalled{(stuckCount > 0 ? $", beside {stuckCount} with an entry above" : "")}";
             var trouble = OfConsumer(
-                $"consumer {stalled.Name} of {stalled.Stream}{More(allStalled.Count)} {(allStalled.Count > 1 ? "are" : "is")} stalled", stalled, "show",
+                $"consumer {stalled.Name} of {stalled.Stream}{More(allStalled.Count)} {state}", stalled, "show",
                 static source => $"start or repair the workers; {source} has the reason");
             yield return allStalled.Count > 1 ? trouble with { Page = ["consumers"] } : trouble;
         }

@@ -6,7 +6,8 @@ const $ = id => document.getElementById(id);
 const make = (tag, properties) => Object.assign(document.createElement(tag), properties);
 
 // Units with their factors, largest first.
-const sizes = { GiB: 2 ** 30, MiB: 2 ** 20, KiB: 2 ** 10, bytes: 1 };
+const smallSizes = { MiB: 2 ** 20, KiB: 2 ** 10, bytes: 1 };
+const sizes = { GiB: 2 ** 30, ...smallSizes };
 const times = { days: 86400e9, hours: 3600e9, minutes: 60e9, seconds: 1e9, ms: 1e6 };
 
 // `none` is the value of an empty field. A field without it cannot be emptied.
@@ -16,7 +17,7 @@ export const ofStream = [
   { name: "max_msgs", label: "Most messages (max_msgs)", none: -1 },
   { name: "max_msgs_per_subject", label: "Most messages of a subject", none: -1 },
   { name: "max_bytes", label: "Total size (max_bytes)", none: -1, units: sizes },
-  { name: "max_msg_size", label: "Largest message (max_msg_size)", none: -1, units: sizes },
+  { name: "max_msg_size", label: "Largest message (max_msg_size)", none: -1, units: smallSizes },
   { name: "max_age", label: "Greatest age", none: 0, units: times },
 ];
 

@@ -181,6 +181,7 @@ public sealed class GenerationTests(ITestOutputHelper output)
             $"server_name: restored\nlisten: 127.0.0.1:{launch.Port}\njetstream {{ store_dir: store }}\n{MqttOn(mqttPort)}\n",
             Cancellation);
         var said = await Programs.RunAsync([.. s3.Bayou, "restore", "--from", Place, "--generation", generation.Name, "-c", launch.ConfigurationFile], folder);
+        Assert.Contains("That id is for NATS Streaming", said, StringComparison.Ordinal);
         output.WriteLine($"{generation.Name}: {said.TrimEnd().Split('\n')[^1]}");
         await using (var server = await ServerProcess.StartAsync(launch))
         {

@@ -135,6 +135,7 @@ await page.goto(`${address}#streams/ORDERS`);
 await page.locator("#stream-rate .scale").getByText(/^[1-9] minutes? ago$/).waitFor();
 await press(button("Settings…"));
 await page.getByLabel("Largest message (max_msg_size)", { exact: true }).waitFor();
+assert.equal(await page.getByLabel("Unit of largest message").inputValue(), `${2 ** 20}`);
 await press(dialogButton("Next"));
 await press(dialogButton("Back"));
 assert.ok(await page.getByLabel("Configuration").evaluate(box => box.scrollTop === 0), "Settings open at their top");

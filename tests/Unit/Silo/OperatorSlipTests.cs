@@ -105,6 +105,14 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
     }
 
     [Fact]
+    public async Task NewStreamWithoutItsAccount_GetsAWarning_IfNoClientCanReachIt()
+    {
+        Assert.Contains("write ACCOUNT/STRAY", await RunAsync("stream add STRAY --dry-run"), StringComparison.Ordinal);
+        Assert.DoesNotContain("write ACCOUNT", await RunAsync("stream add APP/STRAY --dry-run"), StringComparison.Ordinal);
+        Assert.Contains("on a single server", await RunAsync("stream add APP/STRAY --max-bytes 2TB --dry-run", exitCode: 1), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task EditThatRemovesNothing_AsksNothing()
     {
         await FillAsync("ROOMY");

@@ -112,6 +112,14 @@ public sealed class TroublesTests
         "dead letters wait to be stored at consumer shop of ORDERS",
         Join(Troubles.OfReaders(new Census([Stream("ORDERS", 9, Shop with { GivenUp = 1, Idle = TimeSpan.FromHours(1) })], []))));
 
+    [Fact]
+    public void CountOfStalledConsumers_SaysThatItLeavesOutTheStuckOnes()
+    {
+        var stalled = Shop with { Idle = TimeSpan.FromHours(1) };
+        var census = new Census([Stream("BILLS", 9, stalled), Stream("ORDERS", 9, stalled with { GivenUp = 1 })], []);
+        Assert.Equal("consumer shop of BILLS is stalled, beside 1 with an entry above", Troubles.OfReaders(census).Last().Problem);
+    }
+
     private static CountedChannel Stream(string name, int messages, params ReaderCount[] readers) =>
         new("*" + name, name, IsStream: true, [], 3, new ChannelCount("*" + name, messages, 0, 1, (ulong)messages, readers));
 
