@@ -260,7 +260,7 @@ public sealed partial class ChannelAdministration(
         var obstacle = stream is null ? null
             : !stream.Allows(StreamUse.Change) ? $"is {stream.Phase.Describe()}"
             : stream.IsSealed ? "is sealed"
-            : stream.Created != 0 && stream.HasFlag(denyingFlag) ? $"has {denyingFlag}"
+            : stream.Created > 0 && stream.HasFlag(denyingFlag) ? $"has {denyingFlag}"
             : null;
         return obstacle is null ? null : new AdminResult { Outcome = AdminOutcome.Refused, Message = $"Stream {stream!.Name} {obstacle}." };
     }

@@ -45,7 +45,7 @@ public static class ImportedSettings
 
         var (key, channel) = (new ChannelKey(stream.Account, stream.Name), ChannelMetadataKeys.ChannelOf(config));
         var settings = SettingsCodec.ToSettings(
-            config, channel.Length > 0 ? key.Beside(channel).ToString() : channel, UnixTime.ToNanoseconds(stream.Description.Created));
+            config, channel.Length > 0 ? key.Beside(channel).ToString() : channel, Math.Max(0, UnixTime.ToNanoseconds(stream.Description.Created)));
         return OwnWindow.Write(settings with { Name = key.ToString(), Tags = null }, isOwn: true);
     }
 

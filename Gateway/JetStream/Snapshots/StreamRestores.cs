@@ -266,7 +266,10 @@ internal sealed partial class StreamRestores(
 
         await LeaveOutConsumersOfCopiesAsync(backup, config.Name);
         var channel = backup.Channel?.Name ?? ChannelMetadataKeys.ChannelOf(config);
-        var wanted = SettingsCodec.ToSettings(config, channel, UnixTime.ToNanoseconds(backup.Created ?? time.GetUtcNow())) with
+
+        // The year 1 says that a stream began as a channel, and has no creation time.
+        var created = Math.Max(0, UnixTime.ToNanoseconds(backup.Created ?? time.GetUtcNow()));
+        var wanted = SettingsCodec.ToSettings(config, channel, created) with
         {
             IsCapturing = backup.Channel is not { IsCapturing: false },
         };
