@@ -87,8 +87,12 @@ public sealed class SubscriptionState
     public bool IsQueueGroup => QueueGroup.Length > 0;
 
     /// <summary>Whether a record describes this durable. A queue group is identified by its names, a plain durable also by its client.</summary>
-    internal bool IsSameDurable(SubscriptionRecord record) =>
-        IsDurable && DurableName == record.DurableName && QueueGroup == record.QueueGroup && (IsQueueGroup || Client.Value == record.ClientId);
+    internal bool IsSameDurable(SubscriptionRecord record) => IsSameDurable(record.DurableName, record.QueueGroup, record.ClientId);
+
+    internal bool IsSameDurable(SubscriptionState other) => IsSameDurable(other.DurableName, other.QueueGroup, other.Client.Value);
+
+    private bool IsSameDurable(string name, string group, string client) =>
+        IsDurable && DurableName == name && QueueGroup == group && (IsQueueGroup || Client.Value == client);
 
     internal static SubscriptionState From(SubscriptionRecord record)
     {

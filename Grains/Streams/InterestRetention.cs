@@ -68,7 +68,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
                     var all = new RangeSet();
                     all.Add(new SequenceRange(1, machine.LastSequence));
                     _finished.Add(new Finished(need.Filter, all, By: null));
-                    NoteLate(need.Filter);
+                    NoteLate(need.Filter, after: machine.LastSequence);
                 }
             }
 
@@ -113,8 +113,11 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         else if ((command.RemoveSubscription?.Subscription ?? command.ChangeConsumer?.Subscription) is { } number
             && _consumers.GetValueOrDefault(number) is { Subscription: { } consumer } need)
         {
-            LookAtOwed(consumer, isRemoved: command.RemoveSubscription is not null);
-            OnLeaving(need, consumer, isRemoved: command.RemoveSubscription is not null);
+            // A durable of NATS Streaming is moved by replacing its record, while another record stands in for it.
+            var isRemoved = command.RemoveSubscription is not null
+                && !(consumer is { Consumer: null, IsDurable: true } && machine.Subscriptions.Any(other => other != consumer && consumer.IsSameDurable(other)));
+            LookAtOwed(consumer, isRemoved);
+            OnLeaving(need, consumer, isRemoved);
         }
     }
 
@@ -343,7 +346,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
         if (isRemoved && isOfInterest && consumer.Consumer is not { IsVolatile: true })
         {
-            NoteLate(need.Filter);
+            NoteLate(need.Filter, after: Math.Max(machine.LastSequence, need.PassedTo));
         }
 
         if (_due.IsEmpty || consumer.Consumer is { IsVolatile: true })
@@ -369,11 +372,11 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         _finished.Add(new Finished(need.Filter, done, By: null));
     }
 
-    private void NoteLate(SubjectFilter filter)
+    private void NoteLate(SubjectFilter filter, ulong after)
     {
-        if (stream.Messages.NextSequence - 1 is var last && last > machine.LastSequence)
+        if (stream.Messages.NextSequence - 1 is var last && last > after)
         {
-            _late.Enqueue((filter, new SequenceRange(machine.LastSequence + 1, last)));
+            _late.Enqueue((filter, new SequenceRange(after + 1, last)));
         }
     }
 
@@ -430,11 +433,11 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
     /// <summary>
     /// Whatever a consumer acknowledges from now on counts, even if a reset has not lowered its mark yet. Subscribers of NATS Streaming, which may share the
-    /// stream, get every message, and the log does not say where they began: in a work queue only that counts.
+    /// stream, get every message, and the log does not say where they began. So of theirs only these later acks count.
     /// </summary>
     private InterestedReader NeedOf(SubscriptionState consumer) => new(FilterOf(consumer.Consumer?.Filters ?? []), consumer)
     {
-        PassedTo = Math.Min(consumer.LastSent, consumer.Consumer?.PassedTo ?? (stream.Settings.Retention == StreamRetention.WorkQueue ? ulong.MaxValue : 0)),
+        PassedTo = Math.Min(consumer.LastSent, consumer.Consumer?.PassedTo ?? ulong.MaxValue),
     };
 
     private static SubjectFilter FilterOf(IReadOnlyList<string> filters) => SubjectFilter.Of(filters) ?? SubjectFilter.All;

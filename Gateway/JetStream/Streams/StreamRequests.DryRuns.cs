@@ -58,9 +58,10 @@ internal sealed partial class StreamRequests
         !(config.Placement?.Tags ?? []).SequenceEqual(SettingsCodec.ConfigOf(stream).Placement?.Tags ?? []);
 
     private async Task<ApiError?> CheckServersAsync(StreamSettings stream, StreamConfig config) =>
-        await account.TryOutAsync(SettingsCodec.ToSettings(config, stream.Channel, stream.Created), isNew: false) is { Outcome: StreamOutcome.NoServers } refusal
-            ? ErrorOf(refusal)
-            : HasNewTags(stream, config) ? CheckOwnTags(config) : null;
+        await account.TryOutAsync(SettingsCodec.ToSettings(config, stream.Channel, stream.Created), isNew: false)
+            is { Outcome: StreamOutcome.NoServers } refusal ? ErrorOf(refusal)
+        : HasNewTags(stream, config) ? CheckOwnTags(config)
+        : null;
 
     /// <summary>Checks the servers and the subjects of an update.</summary>
     private async Task<ApiError?> CheckStayingAsync(StreamSettings stream, StreamConfig config)

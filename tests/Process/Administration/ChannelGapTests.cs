@@ -2,9 +2,11 @@ using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Bayou.ProcessTests.Streams;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
+using Bayou.TestKit.Stan.Wire;
 using Xunit;
 
 namespace Bayou.ProcessTests.Administration;
@@ -121,6 +123,43 @@ public sealed class ChannelGapTests
         {
             Assert.Contains(reason, await server.AdministerAsync($"channel {command}", exitCode: 1), StringComparison.Ordinal);
         }
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Interest_removes_what_a_subscriber_has_acknowledged_and_not_what_it_skips(bool isMoved)
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var streams = await StreamClient.ConnectAsync(server);
+        var client = await StanClient.ConnectAsync(streams.Connection, "reader");
+        await client.PublishAsync("orders", 1, 4);
+        await CaptureAsync(streams.Connection, "orders", retention: "interest");
+
+        var subscription = await client.SubscribeAsync("orders", request =>
+            (request.DurableName, request.StartPosition) = ("work", isMoved ? StartPosition.First : StartPosition.LastReceived));
+        if (isMoved)
+        {
+            await subscription.TakeAsync(4);
+            await server.AdministerAsync("channel move-durable orders work --to 4");
+        }
+
+        await subscription.TakeAndAckAsync(1);
+        var page = await server.WaitForPageAsync("/jsz", static shown => shown.GetProperty("messages").GetInt32() < 4);
+        Assert.Equal(3, page.GetProperty("messages").GetInt32());
+    }
+
+    [Fact]
+    public async Task A_stream_that_began_as_a_channel_still_counts_as_such_after_a_restore()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var streams = await StreamClient.ConnectAsync(server);
+        await (await StanClient.ConnectAsync(streams.Connection, "writer")).PublishAsync("orders", 1, 2);
+        var created = (await CaptureAsync(streams.Connection, "orders")).GetProperty("created").GetString();
+
+        await (await streams.SaveAsync("orders"))();
+        await DeleteAsync(server, "orders", 1);
+        Assert.Equal(created, (await streams.Connection.AskJetStreamAsync("STREAM.INFO.orders")).GetProperty("created").GetString());
     }
 
     [Theory, InlineData(0), InlineData(2), InlineData(4), InlineData(null)]

@@ -35,20 +35,24 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
     public async Task MessagesUnderWayToTheLastConsumerOfAnInterestStream_GoWithIt()
     {
         await using var client = await FillAsync("\"retention\":\"interest\",");
-        for (var round = 0; round < 10; round++)
-        {
-            await client.PutConsumerAsync(_origin);
-            var deleting = client.Connection.AskJetStreamAsync($"CONSUMER.DELETE.{_origin}.c");
-            await Task.WhenAll(Enumerable.Range(0, 10).Select(async _ =>
-            {
-                while (!deleting.IsCompleted)
-                {
-                    await PublishAsync(client, "late");
-                }
-            }));
-            await deleting;
-            await client.ExpectAsync(_origin, "");
-        }
+        await DeleteConsumerUnderTrafficAsync(client, settings: "", afterEach: () => client.ExpectAsync(_origin, ""));
+    }
+
+    [Fact]
+    public async Task MessagesUnderWayThatALeavingConsumerPassesOver_Stay()
+    {
+        const string FarAhead = "\"deliver_policy\":\"by_start_sequence\",\"opt_start_seq\":1000000000,";
+        await using var client = await FillAsync("\"retention\":\"interest\",");
+        await client.Connection.AskJetStreamAsync(
+            $"CONSUMER.CREATE.{_origin}.keep", $$"""{"stream_name":"{{_origin}}","config":{ {{FarAhead}} "durable_name":"keep","ack_policy":"explicit"} }""");
+        await DeleteConsumerUnderTrafficAsync(client, FarAhead);
+
+        // The ack of one more message shows that all earlier removals are done.
+        await client.PutConsumerAsync(_origin, $"\"filter_subject\":\"{_origin}.last\",");
+        await PublishAsync(client, "last");
+        await client.Connection.RequestAsync((await client.PullAsync(_origin)).ReplyTo, "+ACK"u8);
+        var state = (await client.Connection.AskJetStreamAsync($"STREAM.INFO.{_origin}")).GetProperty("state");
+        Assert.InRange(state.GetProperty("last_seq").GetInt32() - state.GetProperty("messages").GetInt32(), 0, 1);
     }
 
     [Fact]
@@ -180,6 +184,24 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
         await client.CreateAsync(_origin, settings);
         await PublishAsync(client, words);
         return client;
+    }
+
+    private async Task DeleteConsumerUnderTrafficAsync(StreamClient client, string settings, Func<Task>? afterEach = null)
+    {
+        for (var round = 0; round < 10; round++)
+        {
+            await client.PutConsumerAsync(_origin, settings);
+            var deleting = client.Connection.AskJetStreamAsync($"CONSUMER.DELETE.{_origin}.c");
+            await Task.WhenAll(Enumerable.Range(0, 10).Select(async _ =>
+            {
+                while (!deleting.IsCompleted)
+                {
+                    await PublishAsync(client, "late");
+                }
+            }));
+            await deleting;
+            await (afterEach?.Invoke() ?? Task.CompletedTask);
+        }
     }
 
     private async Task PublishAsync(StreamClient client, params string[] words)
