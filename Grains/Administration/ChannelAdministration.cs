@@ -206,7 +206,10 @@ public sealed partial class ChannelAdministration(
             LogDurableDeleted(change.Durables[0], channel);
         }
 
-        return ChannelAnswers.DurableDeleted(channel, durable, change, dryRun);
+        var result = ChannelAnswers.DurableDeleted(channel, durable, change, dryRun);
+        return change.Outcome == ChannelChangeOutcome.Done && FindStream(channel) is { Retention: StreamRetention.Interest }
+            ? result with { Warnings = [.. result.Warnings, "The stream has interest retention, so it loses the messages that no other reader wants."] }
+            : result;
     });
 
     public Task<AdminResult> MoveDurableAsync(string channel, DurableKey durable, DurablePosition position, bool dryRun) => DecideAsync(channel, async () =>
@@ -252,9 +255,11 @@ public sealed partial class ChannelAdministration(
         return first;
     }
 
+    private StreamSettings? FindStream(string channel) => host.Registry.PlacementOf(new ChannelName(channel))?.Stream;
+
     private AdminResult? RefuseRemoval(string channel, string denyingFlag)
     {
-        var stream = host.Registry.PlacementOf(new ChannelName(channel))?.Stream;
+        var stream = FindStream(channel);
 
         // A stream without a creation time began as a channel. It inherits both flags, which there only keep JetStream's clients out.
         var obstacle = stream is null ? null

@@ -48,6 +48,11 @@ public sealed class SubscriptionState
 
     public ulong LastSent { get; private set; }
 
+    /// <summary>
+    /// The position at which this replica first saw it. Earlier messages it may have skipped. It is not saved, so a replica that has restarted has a later one.
+    /// </summary>
+    internal ulong SeenAfter { get; private init; }
+
     /// <summary>No message beyond this sequence was sent: a subscription sends further only after the log has a new reservation.</summary>
     public ulong ReservedTo { get; private set; }
 
@@ -103,6 +108,7 @@ public sealed class SubscriptionState
             QueueGroup = record.QueueGroup,
             Client = new ClientId(record.ClientId),
             LastSent = record.LastSent,
+            SeenAfter = record.LastSent,
             ReservedTo = record.ReservedTo,
             LastMember = record.LastMember is { } last ? MemberState.From(last) : null,
             Consumer = record.Consumer,

@@ -433,11 +433,11 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
     /// <summary>
     /// Whatever a consumer acknowledges from now on counts, even if a reset has not lowered its mark yet. Subscribers of NATS Streaming, which may share the
-    /// stream, get every message, and the log does not say where they began. So of theirs only these later acks count.
+    /// stream, get every message, and a checkpoint does not say where they began. In doubt a message stays.
     /// </summary>
-    private InterestedReader NeedOf(SubscriptionState consumer) => new(FilterOf(consumer.Consumer?.Filters ?? []), consumer)
+    private static InterestedReader NeedOf(SubscriptionState consumer) => new(FilterOf(consumer.Consumer?.Filters ?? []), consumer)
     {
-        PassedTo = Math.Min(consumer.LastSent, consumer.Consumer?.PassedTo ?? ulong.MaxValue),
+        PassedTo = Math.Min(consumer.LastSent, consumer.Consumer?.PassedTo ?? consumer.SeenAfter),
     };
 
     private static SubjectFilter FilterOf(IReadOnlyList<string> filters) => SubjectFilter.Of(filters) ?? SubjectFilter.All;

@@ -146,6 +146,24 @@ public sealed class ChannelGapTests
         await subscription.TakeAndAckAsync(1);
         var page = await server.WaitForPageAsync("/jsz", static shown => shown.GetProperty("messages").GetInt32() < 4);
         Assert.Equal(3, page.GetProperty("messages").GetInt32());
+        Assert.Contains("no other reader", await server.AdministerAsync("channel delete-durable orders work --force --dry-run"), StringComparison.Ordinal);
+    }
+
+    /// <summary>The leader takes stock of the readers at the change, as it does when it wakes or is new.</summary>
+    [Fact]
+    public async Task Interest_removes_what_a_subscriber_has_acknowledged_before()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(nats, "reader");
+        await client.PublishAsync("orders", 1, 4);
+        var subscription = await client.SubscribeAsync("orders", static request =>
+            (request.DurableName, request.StartPosition, request.StartSequence) = ("work", StartPosition.SequenceStart, 2));
+        await subscription.TakeAndAckAsync(3);
+        await subscription.CloseAsync();
+
+        Assert.Equal(1, (await CaptureAsync(nats, "orders", retention: "interest")).GetProperty("state").GetProperty("messages").GetInt32());
     }
 
     [Fact]
