@@ -5,7 +5,7 @@
 #
 # Results differ from one start of the servers to the next, so each of the PAIRS (7) has fresh ones, which take short turns.
 # A pair's ratio is the geometric mean of its turns. The file in RATIOS collects the pairs of several calls, and the regular
-# expression in ONLY picks scenarios. With WARM=1 the servers first run those once without being counted.
+# expression in ONLY picks scenarios. The servers first run those WARM (0) times without being counted.
 set -euo pipefail
 NEW=$(realpath "$1") OLD=$(realpath "$2") LOAD=$(realpath "$3") WORK=$(mktemp -d)
 readonly NEW OLD LOAD WORK RATIOS=${RATIOS:-$WORK/ratios}
@@ -122,7 +122,7 @@ for ((pair = 1; pair <= ${PAIRS:-7}; pair++)); do
   if ((pair % 2)); then programs=('' "$NEW" "$OLD") sign=1; else programs=('' "$OLD" "$NEW") sign=-1; fi
   for setup; do
     "$setup"
-    [[ -z ${WARM:-} ]] || record=/dev/null "load_$setup"
+    for ((pass = 0; pass < ${WARM:-0}; pass++)); do record=/dev/null "load_$setup"; done
     record=$RATIOS "load_$setup"
     stop
   done
