@@ -2,6 +2,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 using Bayou.Storage;
 using Bayou.Storage.Subjects;
@@ -243,7 +244,8 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
     private bool TryRemove(ulong sequence)
     {
-        if (!_reader.TryRead(sequence, out var record))
+        // Subscribers pass over a delayed message, which looks like an ack. It goes when its time has come.
+        if (!_reader.TryRead(sequence, out var record) || MessageSchedule.IsDelayed(record))
         {
             return false;
         }

@@ -167,6 +167,25 @@ public sealed class ChannelGapTests
     }
 
     [Fact]
+    public async Task Interest_keeps_a_delayed_message_that_a_subscriber_has_passed()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-js"] });
+        await using var nats = await NatsConnection.ConnectAsync(server.Port);
+        await nats.AskJetStreamAsync("STREAM.CREATE.orders", """{"name":"orders","allow_msg_schedules":true,"metadata":{"bayou.stan":"on"}}""");
+        var client = await StanClient.ConnectAsync(nats, "reader");
+        var subscription = await client.SubscribeAsync("orders", static request => request.DurableName = "work");
+        await client.PublishAsync("orders/1h", "later");
+        await client.PublishAsync("orders", "now");
+        await subscription.TakeAndAckAsync(1);
+        await subscription.CloseAsync();
+
+        await server.AdministerAsync("stream edit orders --retention interest");
+        var state = (await nats.AskJetStreamAsync("STREAM.INFO.orders")).GetProperty("state");
+        Assert.Equal((1, 1), (state.GetProperty("messages").GetInt32(), state.GetProperty("first_seq").GetInt32()));
+    }
+
+    [Fact]
     public async Task A_stream_that_began_as_a_channel_still_counts_as_such_after_a_restore()
     {
         using var directory = new TemporaryDirectory();
