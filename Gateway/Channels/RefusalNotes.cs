@@ -107,9 +107,6 @@ public sealed class RefusalNotes
         return _run;
     }
 
-    /// <summary>Whether a stream has got a message of this run. On the sender's read loop only.</summary>
-    public bool HasBegun(object stream) => _begun.Contains(stream);
-
     /// <summary>Lets no further message of this run go to a channel. On the sender's read loop only.</summary>
     public void Stop(IPublishTarget channel)
     {

@@ -90,17 +90,39 @@ public static class HeaderBlock
             headers = headers[line.Length..];
             if (written.WrittenCount == 0 || !BeginsWithAny(line, dropped))
             {
-                // Client libraries begin a new line after a lone CR or LF, and would find headers there that the server has not seen.
-                var copy = written.GetSpan(line.Length);
-                line.CopyTo(copy);
-                JoinLines(copy[..length]);
-                written.Advance(line.Length);
+                Copy(line, written);
             }
         }
 
         written.Write(added);
         written.Write(LineEnd);
         return written.WrittenSpan.ToArray();
+    }
+
+    /// <summary>Copies the lines that <c>Rewrite</c> would leave out for these beginnings, each with its line end.</summary>
+    public static byte[] Select(ReadOnlySpan<byte> headers, params ReadOnlySpan<string> beginnings)
+    {
+        var (written, isVersion) = (new ArrayBufferWriter<byte>(), true);
+        for (; headers.IndexOf(LineEnd) is > 0 and var length; isVersion = false)
+        {
+            var line = headers[..(length + LineEnd.Length)];
+            headers = headers[line.Length..];
+            if (!isVersion && BeginsWithAny(line, beginnings))
+            {
+                Copy(line, written);
+            }
+        }
+
+        return written.WrittenSpan.ToArray();
+    }
+
+    /// <summary>Client libraries begin a new line after a lone CR or LF, and would find headers there that the server has not seen.</summary>
+    private static void Copy(ReadOnlySpan<byte> line, ArrayBufferWriter<byte> written)
+    {
+        var copy = written.GetSpan(line.Length);
+        line.CopyTo(copy);
+        JoinLines(copy[..(line.Length - LineEnd.Length)]);
+        written.Advance(line.Length);
     }
 
     private static void JoinLines(Span<byte> text)

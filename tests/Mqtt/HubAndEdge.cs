@@ -9,8 +9,14 @@ internal sealed class Hub(int leafPort) : RunningServer
 
     public string MoreJetStream { get; init; } = "";
 
-    protected override string Configuration =>
-        $"jetstream {{ domain: hub\n{MoreJetStream} }}\nleafnodes {{ listen: \"127.0.0.1:{leafPort}\", authorization {{ timeout: 60 }} }}\n{More}";
+    /// <summary>Whether it connects to an <see cref="Edge"/> that <see cref="Edge.IsDialed"/>.</summary>
+    public bool Dials { get; init; }
+
+    protected override string Configuration => $"jetstream {{ domain: hub\n{MoreJetStream} }}\nleafnodes {{ {Leaves} }}\n{More}";
+
+    private string Leaves => Dials ? $"remotes: [ {{ url: \"nats://127.0.0.1:{leafPort}\", hub: true }} ]" : ListenAt(leafPort);
+
+    public static string ListenAt(int port) => $"listen: \"127.0.0.1:{port}\", authorization {{ timeout: 60 }}";
 }
 
 /// <summary>A leaf without JetStream, which keeps its sessions at a <see cref="Hub"/>.</summary>
@@ -25,11 +31,13 @@ internal sealed class Edge(int leafPort) : RunningServer
     /// <summary>The accounts that it joins to the hub, where each has a user with its name as name and password; none for the global one.</summary>
     public string[] Accounts { get; init; } = [];
 
+    public bool IsDialed { get; init; }
+
     protected override string Configuration => $$"""
         server_name: "{{Name}}"
         {{More}}
         mqtt { listen: "127.0.0.1:{{Port}}", js_domain: hub }
-        leafnodes { remotes: [ {{Remotes}} ] }
+        leafnodes { {{(IsDialed ? Hub.ListenAt(leafPort) : $"remotes: [ {Remotes} ]")}} }
         """;
 
     private string Remotes => Accounts is [] ? $"{{ url: \"nats://127.0.0.1:{leafPort}\" }}"

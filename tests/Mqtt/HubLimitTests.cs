@@ -9,11 +9,13 @@ namespace Bayou.MqttTests;
 /// <summary>A hub and its leaf, with an account for each test.</summary>
 public sealed class HubWithEdge : IAsyncDisposable
 {
-    private static readonly string[] Mapped = ["expiring", "replaced", "refused", "retrying", "silent", "failing", "failed", "unshared", "claimed"];
+    private static readonly string[] Mapped =
+        ["expiring", "replaced", "refused", "retrying", "silent", "failing", "failed", "unshared", "claimed", "fenced"];
 
     private static readonly string[] Names =
     [
-        "sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "bare", "narrow", "small", "capped", "stale", "greedy", "sealed", .. Mapped,
+        "sessions", "rmsgs", "sizes", "shares", "full", "burst", "crowd", "order", "bare", "narrow", "small", "capped", "stale", "greedy", "sealed", "once",
+        .. Mapped,
     ];
 
     public HubWithEdge()
@@ -97,6 +99,39 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
     }
 
     [Fact]
+    public async Task The_largest_message_of_qos_2_is_stored_with_the_id_that_tells_its_repetition()
+    {
+        var payload = new string('x', MaxPayloadBytes - "NATS/1.0\r\nNmqtt-Pub:1\r\n\r\n".Length);
+        using var device = await pair.ConnectAsync("once", Hello.Lasting());
+        await device.SubscribeAsync("t", 1);
+        await device.SendAsync(device.EncodePublish("t", payload, qos: 2, id: 1));
+        await using var nats = await pair.ConnectToHubAsync("once");
+        var streams = nats.CreateJetStreamContext();
+        await Eventually.HoldsAsync(async () => (await streams.GetStreamAsync("$MQTT_log_shop%2E1")).Info.State.Messages == 1);
+
+        var stored = await (await streams.GetStreamAsync("$MQTT_log_shop%2E1")).GetDirectAsync<byte[]>(new() { Seq = 1 });
+        Assert.StartsWith("mqtt:", stored.Headers!["Nats-Msg-Id"], StringComparison.Ordinal);
+    }
+
+    /// <summary>The fence is what a takeover at another server of the leaf stores.</summary>
+    [Fact]
+    public async Task The_largest_message_of_a_replaced_connection_is_not_retained()
+    {
+        var payload = new string('x', MaxPayloadBytes - "NATS/1.0\r\nNmqtt-Pub:1\r\nNmqtt-Retain: 1\r\n\r\n".Length);
+        using var device = await pair.ConnectAsync("fenced", Hello.Lasting());
+        await device.PublishAsync("state", "on", retain: true);
+        await using var nats = await pair.ConnectToHubAsync("fenced");
+        var retained = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_rmsgs_shop%2E1");
+        var first = await retained.GetDirectAsync<string>(new() { Seq = 1 });
+        var fence = first.Headers!["Nats-Expected-Last-Subject-Sequence-Subject"];
+        await nats.RequestAsync<string>($"as-server.{fence}");
+
+        await device.SendAsync(device.EncodePublish("state", payload, qos: 1, id: 2, flags: 1));
+        await device.ExpectEndAsync();
+        Assert.Equal("on", (await retained.GetDirectAsync<string>(new() { LastBySubj = first.Headers["Nats-Subject"] })).Data);
+    }
+
+    [Fact]
     public async Task A_message_beyond_a_lower_limit_of_the_hub_is_refused_and_its_connection_stays()
     {
         using var device = await pair.ConnectAsync("narrow", new Hello(5));
@@ -177,7 +212,7 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
         await OwnStreamTests.AssertOrderAtFullLogAsync(hello => pair.ConnectAsync("order", hello), nats, "$MQTT_log_shop%2E1");
     }
 
-    /// <summary>The large messages have no room for the header by which the hub keeps the order. The log has room for small ones only.</summary>
+    /// <summary>The header by which the hub keeps the order does not fit into the large messages. The log has room for small ones only.</summary>
     [Fact]
     public async Task Messages_at_the_size_limit_keep_their_order_at_a_full_hub()
     {
@@ -220,13 +255,13 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
     }
 
     [Fact]
-    public async Task A_shared_message_of_qos_2_whose_copy_is_too_large_is_sent_with_qos_1()
+    public async Task A_shared_message_at_the_size_limit_keeps_its_qos_2()
     {
         using var member = await pair.ConnectAsync("shares", Hello.Lasting());
         await member.SubscribeAsync("$share/workers/jobs", 2);
         using var publisher = await pair.ConnectAsync("shares", new Hello());
         await publisher.PublishAsync("jobs", new string('x', MaxPayloadBytes - 64), qos: 2);
-        Assert.True(await member.ReceiveAsync() is { Qos: 1, Payload.Length: MaxPayloadBytes - 64 });
+        Assert.True(await member.ReceiveAsync() is { Qos: 2, Topic: "jobs", Payload.Length: MaxPayloadBytes - 64 });
     }
 
     [Fact]

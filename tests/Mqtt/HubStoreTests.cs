@@ -26,6 +26,39 @@ public sealed class HubStoreTests
     }
 
     [Fact]
+    public async Task A_topic_that_is_too_long_for_the_hub_is_refused_and_its_connection_stays()
+    {
+        await using var hub = new Hub(_leafPort);
+        await using var edge = new Edge(_leafPort) { More = "max_control_line: 50000" };
+        await hub.GetAsync();
+        using var device = await edge.ConnectAsync(new Hello(5));
+        Assert.Equal(0x83, await device.PublishAsync(new string('t', 40_000), "1"));
+        Assert.Equal(0, await device.PublishAsync(new string('t', 30_000), "2"));
+    }
+
+    /// <summary>The hub's answer has further headers, so it is larger than the leaf's <c>max_payload</c>.</summary>
+    [Fact]
+    public async Task The_largest_message_is_read_back_from_a_hub_that_dials()
+    {
+        await using var edge = new Edge(_leafPort) { IsDialed = true };
+        await using var hub = new Hub(_leafPort) { Dials = true, More = "max_payload: 2MB" };
+        await edge.GetAsync();
+        await hub.GetAsync();
+        var payload = new string('x', (1 << 20) - "NATS/1.0\r\nNmqtt-Pub:1\r\n\r\n".Length);
+        using var watcher = await edge.ConnectAsync(new Hello());
+        await watcher.SubscribeAsync("t", 1);
+        using var device = await edge.ConnectAsync(new Hello());
+        await device.PublishAsync("t", payload);
+        Assert.Equal(payload.Length, (await watcher.TakeAsync()).Length);
+
+        // The limit holds for all else.
+        await using var nats = PatientNats.Open((await hub.GetAsync()).Port);
+        await nats.PublishAsync("t", new byte[(1 << 20) + 1]);
+        await nats.PublishAsync("t", "small");
+        Assert.Equal("small", await watcher.TakeAsync());
+    }
+
+    [Fact]
     public async Task A_new_leaf_with_the_same_name_has_the_sessions_shares_retained_messages_and_wills()
     {
         await using var hub = new Hub(_leafPort);

@@ -27,6 +27,7 @@ internal sealed partial class StreamPublisher(
     private readonly StreamingConnection _events = new();
     private readonly SetAsideLimit _announcements = new();
     private readonly Lock _gate = new();
+    private readonly bool _isOfMqtt = ServerStreams.IsOfMqtt(stream.Name);
     private volatile PublishRules _rules = RulesOf(stream.Name, stream, isKnownToAll, senders);
     private ChannelPublisher? _publisher;
     private AtomicBatches? _atomic;
@@ -58,21 +59,13 @@ internal sealed partial class StreamPublisher(
             return;
         }
 
-        if (StreamingConnection.IsReplyForOthers(message))
+        if (_isOfMqtt)
         {
-            TakeOrHold(message with { ReplyTo = default });
-        }
-        else if (message.HasSpentHeaders)
-        {
-            TakeOrHold(DeniedSubjects.HasOne(message) ? DeniedSubjects.Drop(message.WithoutSpentHeaders()) : message.WithoutSpentHeaders());
-        }
-        else if (DeniedSubjects.HasOne(message))
-        {
-            TakeOrHold(DeniedSubjects.Drop(message));
+            TakeCleaned(CarriedHeaders.Restore(message));
         }
         else
         {
-            TakeOrHold(message);
+            TakeCleaned(message);
         }
     }
 
@@ -97,7 +90,7 @@ internal sealed partial class StreamPublisher(
         {
             // An error would tell the client that the message is not stored, which is unknown. The publish times out instead, as with nats-server.
         }
-        else if (verdict is { NeverFits: true } && (ServerStreams.IsOfMqtt(stream.Name) || FarInbox.IsOne(ackInbox)))
+        else if (verdict is { NeverFits: true } && (_isOfMqtt || FarInbox.IsOne(ackInbox)))
         {
             // A leaf that keeps its streams of MQTT here, or a device in another cluster, would otherwise wait for room for ever.
             publisher.Publish(ackInbox, replyTo: [], Ack.Refuse(ApiErrors.StreamMessageExceedsMaximum));
@@ -211,6 +204,27 @@ internal sealed partial class StreamPublisher(
         ?? LazyInitializer.EnsureInitialized(ref _atomic, () => new(this, room, (batch, reason) => advisories.TellAbandoned(stream.Name, batch, reason)));
 
     private FastBatches Fast => _fast ?? LazyInitializer.EnsureInitialized(ref _fast, () => new(this, room));
+
+    /// <summary>Takes a message without what was meant for other receivers.</summary>
+    private void TakeCleaned(in PublishedMessage message)
+    {
+        if (StreamingConnection.IsReplyForOthers(message))
+        {
+            TakeOrHold(message with { ReplyTo = default });
+        }
+        else if (message.HasSpentHeaders)
+        {
+            TakeOrHold(DeniedSubjects.HasOne(message) ? DeniedSubjects.Drop(message.WithoutSpentHeaders()) : message.WithoutSpentHeaders());
+        }
+        else if (DeniedSubjects.HasOne(message))
+        {
+            TakeOrHold(DeniedSubjects.Drop(message));
+        }
+        else
+        {
+            TakeOrHold(message);
+        }
+    }
 
     /// <summary>A sender that acknowledges a message by itself keeps it too, since it has to learn whether the new home stores it.</summary>
     private void TakeOrHold(in PublishedMessage message)
@@ -334,7 +348,7 @@ internal sealed partial class StreamPublisher(
                 _publisher.Capture = _rules.IsOutbox ? null : this;
 
                 // The streams of MQTT have their own ways to keep the order.
-                _publisher.MarksRuns = ServerStreams.IsOfMqtt(stream.Name) ? null : TakesRunMarks;
+                _publisher.MarksRuns = _isOfMqtt ? null : TakesRunMarks;
             }
 
             return _publisher;

@@ -219,8 +219,7 @@ internal sealed partial class MqttConnection
         var properties = new ArrayBufferWriter<byte>();
         properties.Write(Property.ReceiveMaximum, (uint)_maxUnreleased);
         properties.Write(Property.TopicAliasMaximum, TopicAliasMaximum);
-        var roomBytes = Options.Mqtt.Domain is null ? HeaderRoomBytes : HubStream.SafeguardBytes;
-        properties.Write(Property.MaximumPacketSize, (uint)Math.Max(HeaderRoomBytes, _maxPayloadBytes - roomBytes));
+        properties.Write(Property.MaximumPacketSize, (uint)Math.Max(HeaderRoomBytes, _maxPayloadBytes - HeaderRoomBytes));
         if (Options.Mqtt.RejectsQos2)
         {
             properties.Write(Property.MaximumQos, 1);

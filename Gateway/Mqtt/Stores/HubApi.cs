@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Mqtt.Packets;
+using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Grains.Interfaces.Streams;
@@ -19,6 +20,9 @@ internal sealed class HubApi : IInternalSubscriber, IDisposable
 {
     /// <summary>Most direct gets that are under way. The hub drops the answers that do not fit its <c>max_pending</c>, by default 64 MiB.</summary>
     private const int MaxReads = 32;
+
+    /// <summary>Room in the line of a message for its sizes, the number of its inbox, and what other servers put before that.</summary>
+    private const int LineRoomBytes = 256;
 
     [SuppressMessage("Usage", "CA2213", Justification = "It has no wait handle, and reads that are under way at the end still release it.")]
     private readonly SemaphoreSlim _reads = new(MaxReads);
@@ -103,9 +107,14 @@ internal sealed class HubApi : IInternalSubscriber, IDisposable
         }
     }
 
+    /// <summary>Whether the line of a message is short enough for the hub, which ends the connection for a longer one.</summary>
+    public bool CanName(ReadOnlySpan<byte> subject, string replyEnd) =>
+        subject.Length + _inbox.Length + replyEnd.Length + LineRoomBytes <= LeafSession.MaxControlLineBytes;
+
     /// <summary>Publishes a message before it returns, so that messages keep their order, and waits for the ack. On the read loop of a sender.</summary>
-    public Task<JsonNode> PublishAsync(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload, StreamingConnection? sender) =>
-        ParseAsync(SendAsync(subject, headers, payload, isFinal: null, sender));
+    public Task<JsonNode> PublishAsync(
+        ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload, string replyEnd, StreamingConnection? sender) =>
+        ParseAsync(SendAsync(subject, headers, payload, isFinal: null, sender, replyEnd));
 
     public MqttException Failure(string text) => new(ReasonCode.ServerUnavailable, $"the JetStream of domain {_domain} {text}");
 
@@ -146,14 +155,14 @@ internal sealed class HubApi : IInternalSubscriber, IDisposable
 
     private Task<ReceivedMessage> SendAsync(
         ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload, Func<ReceivedMessage, bool>? isFinal,
-        StreamingConnection? sender = null)
+        StreamingConnection? sender = null, string replyEnd = "")
     {
         if (!Reaches(subject))
         {
             return Task.FromException<ReceivedMessage>(Failure("is out of reach"));
         }
 
-        var inbox = _inbox + Interlocked.Increment(ref _count).ToString(CultureInfo.InvariantCulture);
+        var inbox = _inbox + Interlocked.Increment(ref _count).ToString(CultureInfo.InvariantCulture) + replyEnd;
         var answering = AwaitAnswerAsync(inbox, isFinal);
         var publisher = _publishers.Rent();
         var replyTo = Encoding.ASCII.GetBytes(inbox);

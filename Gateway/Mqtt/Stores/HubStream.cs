@@ -25,9 +25,6 @@ namespace Bayou.Gateway.Mqtt.Stores;
 /// <param name="services">The clock, and the count of refusals.</param>
 internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayloadBytes, StreamServices services) : MqttStream(settings), IRemoteStream
 {
-    /// <summary>Room for the headers that a message gets on its way to the hub.</summary>
-    public const int SafeguardBytes = 512;
-
     private const int PageLength = 512;
     private const int PageBytes = 512 << 10;
 
@@ -36,9 +33,6 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
 
     private static readonly string[] HubHeaders =
         ["Nats-Msg-Id:", "Nats-Stream:", "Nats-Subject:", "Nats-Sequence:", "Nats-Time-Stamp:", "Nats-Num-Pending:", "Nats-Last-Sequence:"];
-
-    /// <summary>The headers that guard a message against a repetition, a replaced connection and later messages, or remove it in time.</summary>
-    private static readonly string[] Safeguards = ["Nats-Msg-Id:", "Nmqtt-Nats-Msg-Id:", "Nats-Expected-", "Nats-TTL:", MqttRunHeader.Start];
 
     private readonly string _prefix = settings.Subjects[0][..^1];
     private readonly byte[] _anySubject = Encoding.UTF8.GetBytes(settings.Subjects[0][..^1] + "any");
@@ -203,6 +197,9 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
             : ofRoom.FirstOrDefault(verdict => RefusedPublish.LacksRoom(verdict) && PubAck.ErrorOf(verdict).Description == text, InDoubt(text));
     }
 
+    private static (byte[] Headers, string ReplyEnd) Fit(byte[] headers, int roomBytes) =>
+        headers.Length <= roomBytes ? (headers, "") : CarriedHeaders.Split(headers);
+
     private static PublishVerdict InDoubt(string reason) => new(Place: 0, PublishRefusal.Other, Detail: reason) { IsInDoubt = true };
 
     private Task<(ulong Sequence, PublishVerdict? Verdict)> SendAsync(
@@ -211,33 +208,21 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
         const string Other = "Nats-Expected-Last-Subject-Sequence-Subject";
         var other = HeaderBlock.FindText(headers, Encoding.ASCII.GetBytes(Other)) is { } named ? $"{Other}: {_prefix}{named}\r\n" : "";
         var sent = HeaderBlock.Rewrite(headers, [.. Encoding.UTF8.GetBytes(other), .. HeaderBlock.Line("Nats-Msg-Id"u8, id)], Other);
+        byte[] stored = [.. Encoding.UTF8.GetBytes(_prefix), .. subject];
         var roomBytes = MaxMessageBytes - payload.Length;
-        var run = MqttRunHeader.Read(sent) is null ? null : sender?.Refusals;
-
-        // A publisher may not know of these bytes. Its message is better stored without them than acknowledged and dropped.
-        var isBare = sender is not null && sent.Length > roomBytes;
-        sent = isBare ? HeldHeader.Pack(HeaderBlock.Rewrite(sent, "", Safeguards)) : sent;
-        if (sent.Length > roomBytes)
+        var (kept, replyEnd) = Fit(sent, roomBytes);
+        if (kept.Length > roomBytes || !hub.CanName(stored, replyEnd))
         {
             return Task.FromResult((0UL, (PublishVerdict?)TooLarge));
         }
 
-        if (run is not null && isBare)
+        if (sender?.Refusals is { } run && MqttRunHeader.Read(sent) is not null)
         {
-            // Without its mark the hub cannot keep it in order. So it goes in a run of its own, when all before it are answered.
-            run.Stop(this);
-            if (run.HasBegun(this))
-            {
-                return Task.FromResult((0UL, (PublishVerdict?)Refusals.Read(Refusals.OutOfTurn)));
-            }
-        }
-        else if (run is not null)
-        {
-            // For the hub, a run begins with the first message that is sent.
-            sent = MqttRunHeader.Replace(sent, run.TakeMark(this)).ToArray();
+            // For the hub, a run begins with the first message that is sent. The new mark is as long as the old one.
+            (kept, replyEnd) = Fit(MqttRunHeader.Replace(sent, run.TakeMark(this)).ToArray(), roomBytes);
         }
 
-        return ReadAckAsync(hub.PublishAsync([.. Encoding.UTF8.GetBytes(_prefix), .. subject], sent, payload, sender));
+        return ReadAckAsync(hub.PublishAsync(stored, kept, payload, replyEnd, sender));
     }
 
     private async Task<(ulong Sequence, PublishVerdict? Verdict)> ReadAckAsync(Task<JsonNode> publishing)
@@ -314,7 +299,7 @@ internal sealed class HubStream(StreamSettings settings, HubApi hub, int maxPayl
     {
         var subject = HeaderBlock.Find(answer.Headers, "Nats-Subject"u8)[_prefix.Length..];
         var time = DateTimeOffset.Parse(HeaderBlock.FindText(answer.Headers, "Nats-Time-Stamp"u8)!, CultureInfo.InvariantCulture);
-        var headers = HeldHeader.Unpack(HeaderBlock.Rewrite(answer.Headers, "", HubHeaders));
+        var headers = HeaderBlock.Rewrite(answer.Headers, "", HubHeaders);
         return new(ReadNumber(answer, "Nats-Sequence"u8), UnixTime.ToNanoseconds(time), Encoding.UTF8.GetString(subject), headers, answer.Payload)
         {
             RawSubject = Utf8.IsValid(subject) ? null : subject.ToArray(),

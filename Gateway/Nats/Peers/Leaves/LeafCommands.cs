@@ -103,7 +103,8 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
         }
 
         session.Reader.CountMessage(command.Headers.Length + command.Payload.Length);
-        if (command.Headers.Length + command.Payload.Length > session.AdmittedBytes)
+        if (command.Headers.Length + command.Payload.Length > session.AdmittedBytes
+            && !(leaf.KeepsMqtt(session.Services.Options) && command.Subject.StartsWith(SubjectRules.MqttAtHubPrefix)))
         {
             leaf.CountDrop();
             return ProtocolError.None;

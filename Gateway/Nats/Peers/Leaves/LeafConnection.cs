@@ -10,6 +10,9 @@ namespace Bayou.Gateway.Peers.Leaves;
 /// <summary>The connection to a leaf node of this server, or to its hub, from the end of the handshake on.</summary>
 internal sealed class LeafConnection : LeafPeer
 {
+    /// <summary>The largest answer of a hub that has this server's streams of MQTT: a message with further headers, or a list of subjects.</summary>
+    public const int MqttAnswerBytes = 64 << 20;
+
     public LeafConnection(ConnectionId id, PacedTransport line, OutboundQueue outbound, ConnectionStatistics statistics, LeafTerms terms)
         : base(id, line, outbound, terms.Account.Router, statistics)
     {
@@ -66,6 +69,12 @@ internal sealed class LeafConnection : LeafPeer
 
     /// <summary>Narrows this server's <c>max_payload</c> to the limits of the account and the user.</summary>
     public int LimitPayload(int serverBytes) => Math.Min(Account.LimitPayload(serverBytes), Login?.Limits?.MaxPayloadBytes ?? int.MaxValue);
+
+    /// <summary>The limit that the other server is told, if it has dialed.</summary>
+    public int OfferPayload(GatewayOptions options) => Math.Max(LimitPayload(options.MaxPayloadBytes), KeepsMqtt(options) ? MqttAnswerBytes : 0);
+
+    /// <summary>Whether the other server may keep this one's streams of MQTT.</summary>
+    public bool KeepsMqtt(GatewayOptions options) => IsHub && options.Mqtt.Domain is not null;
 
     public ClientDetails Describe() => new(
         Id.Value, Account.Name, RemoteEndPoint?.Address, Login?.Options ?? new ConnectOptions { IsLeaf = true, Name = Terms.ServerName },

@@ -82,7 +82,7 @@ internal sealed class LeafDescription(
 
     /// <summary>An INFO for a server that has dialed this one and has logged in.</summary>
     public LeafInfo Describe(LeafConnection leaf) =>
-        Describe() with { RemoteAccount = leaf.Account.Name, MaxPayload = leaf.LimitPayload(settings.Options.MaxPayloadBytes) };
+        Describe() with { RemoteAccount = leaf.Account.Name, MaxPayload = leaf.OfferPayload(settings.Options) };
 
     /// <summary>This server's CONNECT for a remote, without credentials.</summary>
     public LeafConnect Introduce(LeafRemote remote) => new()

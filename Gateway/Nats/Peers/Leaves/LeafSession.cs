@@ -93,17 +93,20 @@ internal sealed partial class LeafSession : IDisposable
         Math.Min(Leaf.Account.Limits.MaxSubscriptions ?? int.MaxValue, login.Limits?.MaxSubscriptions ?? int.MaxValue));
 
     /// <summary>The largest message that the other server may send.</summary>
-    public int MaxPayloadBytes => Math.Max(Leaf.LimitPayload(Services.Options.MaxPayloadBytes), LargestAnswerBytes);
+    public int MaxPayloadBytes => Math.Max(Leaf.OfferPayload(Services.Options), LargestAnswerBytes);
 
-    /// <summary>Larger messages are dropped. A leaf that its hub has dialed is not told the hub's limits, which hold all the same.</summary>
+    /// <summary>
+    /// Larger messages are dropped, unless they are answers for MQTT. Where a hub dials, its leaf is not told the hub's limits, and the hub may be offered more
+    /// than the leaf's. Both hold all the same.
+    /// </summary>
     public int AdmittedBytes { get; private set; } = int.MaxValue;
 
     /// <summary>
     /// A server that this one has dialed does not know the limit here, and would end each connection with the same message of a mirror. An outbox may have to
-    /// fetch such a message, which grows by a third as JSON, and MQTT lists the subjects of its streams there.
+    /// fetch such a message, which grows by a third as JSON.
     /// </summary>
     private int LargestAnswerBytes => Leaf.Remote is null ? 0
-        : Services.Options.Mqtt.Domain is not null ? 64 << 20
+        : Services.Options.Mqtt.Domain is not null ? LeafConnection.MqttAnswerBytes
         : ((Leaf.Terms.ServerPayloadBytes is > 0 and < (64 << 20) and var bytes ? bytes : 64 << 20) / 3 * 4) + (64 << 10);
 
     private TimeSpan PingInterval => TimeSpan.FromTicks(Math.Min(Services.Options.PingInterval.Ticks, Services.Options.Leaves.PingInterval.Ticks));
@@ -287,7 +290,7 @@ internal sealed partial class LeafSession : IDisposable
 
         public ParseStatus Parse(ReadOnlySpan<byte> input, out int consumed, out int needed, out ProtocolError error)
         {
-            if (session.Leaf.Remote is { IsHub: true })
+            if (session.Leaf is { Remote.IsHub: true } or { Remote: null, IsHub: true })
             {
                 session.AdmittedBytes = session.Leaf.LimitPayload(session.Services.Options.MaxPayloadBytes);
             }

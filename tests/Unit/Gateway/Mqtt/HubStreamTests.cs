@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Text;
 using System.Text.Json.Nodes;
 using Bayou.Gateway.Accounts;
@@ -79,8 +80,8 @@ public sealed class HubStreamTests : IDisposable
     }
 
     /// <summary>The sizes are large (L), small (s), or beyond the limit (X). A hub would refuse the rest of a run that has no beginning.</summary>
-    [Theory, InlineData("sss", "0 1 1"), InlineData("Lss", "bare"), InlineData("sLs", "0"), InlineData("LL", "bare"), InlineData("Xss", "0 1")]
-    public void MessageWithoutRoomForItsMark_IsAloneInItsRun(string sizes, string marks)
+    [Theory, InlineData("sss", "0 1 1"), InlineData("Lss", "0 1 1"), InlineData("sLs", "0 1 1"), InlineData("LL", "0 1"), InlineData("Xss", "0 1")]
+    public void MessageWithoutRoomForItsMark_IsPartOfItsRun(string sizes, string marks)
     {
         var (hub, notes, plain) = (Answer(Prefix + ">", static _ => null), new RefusalNotes { Ticket = 0 }, MqttHeaders.Plain(1));
         var sender = new StreamingConnection { Refusals = notes };
@@ -93,6 +94,19 @@ public sealed class HubStreamTests : IDisposable
 
         var sent = hub.Headers.Select(static one => MqttRunHeader.Read(Encoding.ASCII.GetBytes(one)) is { } mark ? $"{mark & RunMark.Continues}" : "bare");
         Assert.Equal(marks, string.Join(' ', sent));
+    }
+
+    /// <summary>The connection of a leaf marks and removes other headers, and would not see them there.</summary>
+    [Theory]
+    [InlineData(Prefix + "a", "Nats-TTL: 1\r\nNats-Rollup: all\r\nNats-Msg-Id: a\nNats-Rollup: all\r\n", "Nats-TTL: 1\r\nNats-Msg-Id: a Nats-Rollup: all\r\n")]
+    [InlineData(Prefix + "a", "Nats-TTL: 1\r\n\r\nNats-Msg-Id: a\r\n", "Nats-TTL: 1\r\n")]
+    [InlineData("$MQTT.rmsgs.a", "Nats-TTL: 1\r\n", "")]
+    public void ReplySubject_CarriesOnlyTheHeadersOfALeaf_AndOnlyOnItsSubjects(string subject, string carried, string restored)
+    {
+        var replyTo = Encoding.ASCII.GetBytes($"inbox.1~{Base64Url.EncodeToString(Encoding.ASCII.GetBytes(carried))}");
+        var message = new PublishedMessage { Subject = Encoding.ASCII.GetBytes(subject), ReplyTo = replyTo, Headers = MqttHeaders.Plain(1) };
+        var twice = CarriedHeaders.Restore(CarriedHeaders.Restore(message));
+        Assert.Equal($"NATS/1.0\r\nNmqtt-Pub:1\r\n{restored}\r\n", Encoding.ASCII.GetString(twice.Headers));
     }
 
     [Fact]
@@ -176,7 +190,7 @@ public sealed class HubStreamTests : IDisposable
 
         public void OnMessage(in PublishedMessage message)
         {
-            Headers.Add(Encoding.ASCII.GetString(message.Headers));
+            Headers.Add(Encoding.ASCII.GetString(CarriedHeaders.Restore(message).Headers));
             if (answer(Encoding.UTF8.GetString(message.Payload)) is { } text)
             {
                 publishers.SendWithHeaders(message.ReplyTo, Encoding.ASCII.GetBytes(headers), Encoding.UTF8.GetBytes(text));
