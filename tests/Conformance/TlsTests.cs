@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Bayou.Gateway.Settings;
 using Bayou.TestKit;
+using Microsoft.Extensions.DependencyInjection;
 using Xunit;
 
 namespace Bayou.Conformance;
@@ -128,20 +129,26 @@ public sealed class TlsTests(TestCertificates certificates) : IClassFixture<Test
         await log.WaitForErrorAsync("TLS handshake error: the key of the certificate \"CN=ann, O=Bayou, DC=test\" is not among pinned_certs");
     }
 
-    [Fact]
-    public async Task ClientThatGivesUp_IsNotSaidToHaveRefusedTheCertificate()
+    /// <summary>A server that has just started may be slower than the timeout of its own route.</summary>
+    [Theory]
+    [InlineData(0, "TLS handshake error: the other side closed the connection without a reason")]
+    [InlineData(2, "TLS handshake timeout")]
+    public async Task ClientThatGivesUp_IsNotSaidToHaveRefusedTheCertificate(int seconds, string line)
     {
-        var log = new RecordingLog();
-        await using var server = await GatewayServer.StartAsync(new GatewayOptions { Tls = Tls with { Timeout = Timeouts.Long } }, log);
+        var (log, clock) = (new RecordingLog(), new StoppedClock());
+        await using var server = await GatewayServer.StartAsync(
+            new GatewayOptions { Tls = Tls with { Timeout = Timeouts.Long } }, log, services => services.AddSingleton<TimeProvider>(clock));
         using var hello = new MemoryStream();
         await using var tls = new SslStream(hello);
         await Assert.ThrowsAsync<IOException>(() => tls.AuthenticateAsClientAsync("localhost"));
         using (var client = await server.ConnectAsync())
         {
             await client.SendAsync(hello.ToArray());
+            await client.ReadUntilAsync("\x16\x03");
+            clock.Seconds = seconds;
         }
 
-        await log.WaitForErrorAsync("TLS handshake error: the other side closed the connection without a reason");
+        await log.WaitForErrorAsync(line);
     }
 
     [Fact]
@@ -373,5 +380,13 @@ public sealed class TlsTests(TestCertificates certificates) : IClassFixture<Test
             await client.RoundTripAsync(Plain);
         });
         Assert.True(refusal is AuthenticationException or IOException, $"{name ?? "no certificate"}: {refusal}");
+    }
+
+    /// <summary>Its timers run, but it measures only the time that a test gives it.</summary>
+    private sealed class StoppedClock : TimeProvider
+    {
+        public int Seconds { get; set; }
+
+        public override long GetTimestamp() => Seconds * TimestampFrequency;
     }
 }

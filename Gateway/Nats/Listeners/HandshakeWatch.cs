@@ -16,6 +16,9 @@ namespace Bayou.Gateway.Listeners;
 /// <param name="logger">Logs the failures.</param>
 internal sealed partial class HandshakeWatch(string kind, ConnectionRegistry registry, TimeProvider time, ILogger<HandshakeWatch> logger)
 {
+    /// <summary>The other side judges a certificate at once. If it hangs up without a reason after this time, its own timeout has run out.</summary>
+    private static readonly TimeSpan ShortestTimeout = TimeSpan.FromMilliseconds(500);
+
     /// <summary>Middleware before the handshake, for connections that have their <see cref="TlsHandshake"/> as a feature.</summary>
     public ConnectionDelegate Before(ConnectionDelegate handshake) => connection => WatchAsync(connection, handshake);
 
@@ -40,6 +43,7 @@ internal sealed partial class HandshakeWatch(string kind, ConnectionRegistry reg
         var progress = new Progress(connection.Transport, timeLimit.Token);
         connection.Features.Set(progress);
         connection.Transport = progress;
+        var start = time.GetTimestamp();
         await handshake(connection);
         if (progress.IsDone)
         {
@@ -49,7 +53,7 @@ internal sealed partial class HandshakeWatch(string kind, ConnectionRegistry reg
         // A greeted client already has its id; other connections get one only after the handshake.
         var number = connection.Features.Get<GreetedClient>() is { } client ? $" - cid:{client.Greeting.Id}" : "";
         var name = $"{connection.RemoteEndPoint}{number}";
-        if (!timeLimit.IsCancellationRequested)
+        if (!timeLimit.IsCancellationRequested && !(progress.IsAbandoned && time.GetElapsedTime(start) >= ShortestTimeout))
         {
             registry.Refusals.Count(Refusal.Tls);
             LogFailed(name, kind, progress.Failure);
@@ -83,6 +87,9 @@ internal sealed partial class HandshakeWatch(string kind, ConnectionRegistry reg
 
         /// <summary>Why this server refused the other side's certificate; null if it did not.</summary>
         public string? Refusal { get; set; }
+
+        /// <summary>Whether the other side has begun the handshake, and closed the connection without a reason.</summary>
+        public bool IsAbandoned => Refusal is null && HasBegun && _hasEnded;
 
         /// <summary>The reason to log if the handshake fails.</summary>
         public string Failure => Refusal
