@@ -22,13 +22,14 @@ internal sealed class ConsumerEndpoints(
         var all = (await channels.CountAsync()).Channels;
         var channel = all.FirstOrDefault(one => one.Stream == stream);
         var letters = (string?)info["dead_letters"]?["stream"] is { } box ? key.Beside(box).ToString() : null;
-        var position = channel?.Readers.FirstOrDefault(reader => reader.IsConsumer && reader.Name == name);
+        var counted = channel?.Readers.FirstOrDefault(reader => reader.IsConsumer && reader.Name == name);
+        var position = counted is null ? null : ConsumerFindings.Align(counted, info);
         var oldest = position is null ? null : await FindOldestAsync(channel!.Channel, position);
         return new ConsumerReport
         {
             Stream = stream,
             Consumer = name,
-            State = position is null ? null : ConsumerOverview.Of(channel!, position).State,
+            State = position is null ? null : ConsumerOverview.StateOf(position),
             Findings = [.. ConsumerFindings.Of(info, readers, position, all.FirstOrDefault(one => one.Stream == letters))],
             Oldest = oldest is null ? null : MessageReport.Of(oldest),
             Readers = [.. readers.Connections.Where(reader => query.Shows(reader.Account)).OrderBy(static reader => reader.PulledSecondsAgo).Take(MaxReaders)],

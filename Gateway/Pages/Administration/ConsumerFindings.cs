@@ -7,6 +7,19 @@ namespace Bayou.Gateway.Pages.Administration;
 /// <summary>Says in words why a consumer is late. Pure.</summary>
 internal static class ConsumerFindings
 {
+    /// <summary>The census and JetStream's description are of different moments. The page shows the figures of the second, so its state must too.</summary>
+    public static ReaderCount Align(ReaderCount counted, JsonObject info)
+    {
+        var aligned = counted with
+        {
+            Lag = (ulong)(long)info["num_pending"]!,
+            Pending = (ulong)(long)info["num_ack_pending"]!,
+            Unfinished = HasGivenUp(info) ? Math.Max(1, counted.Unfinished) : 0,
+            IsPaused = (bool?)info["paused"] == true,
+        };
+        return aligned.HasWork ? aligned : aligned with { Idle = TimeSpan.Zero };
+    }
+
     /// <param name="info">JetStream's description of the consumer.</param>
     /// <param name="readers">The clients that read it.</param>
     /// <param name="position">The leader's count of its messages; null if that is missing.</param>
@@ -15,10 +28,9 @@ internal static class ConsumerFindings
     {
         var (lag, pending, redelivered) = ((long)info["num_pending"]!, (long)info["num_ack_pending"]!, (long)info["num_redelivered"]!);
         var (config, idle, abandoned) = (info["config"]!, position?.Idle ?? default, (long)(position?.Abandoned ?? 0));
-        var hasGivenUp = (long?)info["order"]?["num_blocked"] > 0 || (long?)info["dead_letters"]?["num_unstored"] > 0;
         yield return lag + pending > 0
             ? $"It has {Messages(lag + pending)} to finish: {lag:n0} not delivered yet, {pending:n0} delivered and not acknowledged."
-            : hasGivenUp ? "It has nothing to deliver, but messages that it has given up are not settled."
+            : HasGivenUp(info) ? "It has nothing to deliver, but messages that it has given up are not settled."
             : abandoned > 0 ? "It has nothing to deliver."
             : "It has finished every message.";
         if (abandoned > 0)
@@ -87,6 +99,8 @@ internal static class ConsumerFindings
             yield return config["deliver_subject"] is { } subject ? $"No client subscribes to {subject}." : "No connected client has asked it for messages.";
         }
     }
+
+    private static bool HasGivenUp(JsonObject info) => (long?)info["order"]?["num_blocked"] > 0 || (long?)info["dead_letters"]?["num_unstored"] > 0;
 
     private static string AdviseOn(string refusal, CountedChannel? stream)
     {

@@ -128,18 +128,20 @@ internal sealed record ConsumerOverview
         ClientId = reader.IsConsumer || reader.QueueGroup.Length > 0 ? null : reader.Client,
         Members = reader.IsConsumer ? null : reader.Members,
         Filters = reader.Filters,
-        State = reader switch
-        {
-            { IsPaused: true } => ConsumerHealth.Paused,
-            { IsStalled: true } => ConsumerHealth.Stalled,
-            { IsConsumer: false, Members: 0 } => ConsumerHealth.Offline,
-            { HasWork: false } => ConsumerHealth.Current,
-            _ => ConsumerHealth.Behind,
-        },
+        State = StateOf(reader),
         LastSent = reader.LastSent,
         Lag = reader.Lag,
         Pending = reader.Pending,
         IdleSeconds = (long)reader.Idle.TotalSeconds,
+    };
+
+    public static ConsumerHealth StateOf(ReaderCount reader) => reader switch
+    {
+        { IsPaused: true } => ConsumerHealth.Paused,
+        { IsStalled: true } => ConsumerHealth.Stalled,
+        { IsConsumer: false, Members: 0 } => ConsumerHealth.Offline,
+        { HasWork: false } => ConsumerHealth.Current,
+        _ => ConsumerHealth.Behind,
     };
 }
 

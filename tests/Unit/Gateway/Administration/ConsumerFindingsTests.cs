@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Grains.Interfaces.Administration;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Administration;
@@ -20,5 +21,26 @@ public sealed class ConsumerFindingsTests
             """)!.AsObject();
 
         Assert.Contains($"Key 7 waits for message 20, which was given up. {advice}", ConsumerFindings.Of(info, new([], [], 0), position: null));
+    }
+
+    /// <summary>The census is of another moment than the description, and has a stalled consumer or one without work.</summary>
+    [Theory]
+    [InlineData(0, 7, "Current", "It has finished every message.")]
+    [InlineData(2, 0, "Behind", "It has 2 messages to finish: 2 not delivered yet, 0 delivered and not acknowledged.")]
+    public void StateAndFindings_AgreeWithTheFigures(int lag, ulong countedLag, string state, string finding)
+    {
+        var info = JsonNode.Parse($$"""{ "num_pending": {{lag}}, "num_ack_pending": 0, "num_redelivered": 0, "num_waiting": 1, "config": {} }""")!.AsObject();
+        var counted = new ReaderCount
+        {
+            Number = 1,
+            Name = "packer",
+            IsConsumer = true,
+            Lag = countedLag,
+            Unfinished = countedLag,
+            Idle = countedLag > 0 ? ReaderCount.StallTime : TimeSpan.Zero,
+        };
+
+        var position = ConsumerFindings.Align(counted, info);
+        Assert.Equal((state, finding), ($"{ConsumerOverview.StateOf(position)}", Assert.Single(ConsumerFindings.Of(info, new([], [], 0), position))));
     }
 }
