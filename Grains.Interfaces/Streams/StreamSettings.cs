@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+using System.Text;
 using System.Text.Json;
 using Bayou.Grains.Interfaces.Identity;
 
@@ -146,11 +148,7 @@ public sealed record StreamSettings
     public bool AsksForSpeed() => IsInMemory() || Says("persist_mode"u8, "\"async\""u8);
 
     /// <summary>Whether the configuration has set a flag, such as <c>deny_purge</c>.</summary>
-    public bool HasFlag(string field)
-    {
-        using var config = Config.Length == 0 ? null : JsonDocument.Parse(Config);
-        return config is not null && config.RootElement.TryGetProperty(field, out var value) && value.ValueKind == JsonValueKind.True;
-    }
+    public bool HasFlag(string field) => Says(Encoding.UTF8.GetBytes(field), "true"u8);
 
     /// <summary>The settings of this stream while it is <see cref="StreamPhase.Restoring"/>: it gets its subjects and origins only at the end.</summary>
     public StreamSettings ForRestore() => new()
@@ -183,16 +181,16 @@ public sealed record StreamSettings
         Mirror = new StreamSource { Name = ChannelKey.Parse(Name).Name, IsOnOldServer = true },
     };
 
-    private bool Says(ReadOnlySpan<byte> field, ReadOnlySpan<byte> quoted)
+    private bool Says(ReadOnlySpan<byte> field, ReadOnlySpan<byte> json)
     {
-        if (Config.AsSpan().IndexOf(quoted) < 0)
+        if (Config.AsSpan().IndexOf(json) < 0)
         {
             return false;
         }
 
         // The same text may stand in the stream's metadata.
         using var config = JsonDocument.Parse(Config);
-        return config.RootElement.TryGetProperty(field, out var value) && value.ValueEquals(quoted[1..^1]);
+        return config.RootElement.TryGetProperty(field, out var value) && JsonMarshal.GetRawUtf8Value(value).SequenceEqual(json);
     }
 }
 

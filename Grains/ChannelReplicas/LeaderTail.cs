@@ -110,6 +110,9 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>The channel stops being a mirror.</summary>
     public void EndMirror() => IsMirror = false;
 
+    /// <summary>Whether a batch need not wait until the stream is read. Limits would count the deleted messages of a channel, which go only then.</summary>
+    public bool TakesEarly(in RecordBatch batch) => !IsMirror && Deleting is [] && !machine.CountsDeleted && Early is { } early && early.CanAdmit(batch);
+
     /// <summary>
     /// Stamps a batch with the next sequences and a timestamp, which never goes back within a channel. Where deduplication is on, repeated messages are left
     /// out, and the result is a new batch, perhaps an empty one. A mirror keeps every message. Placeholders of lost messages count no bytes.

@@ -30,8 +30,7 @@ internal sealed class WaitingProposals(ChannelReplica channel)
         // No publish overtakes one that waits.
         if (proposal is PublishProposal publish && !_hasPublish && !channel.Gaps.AwaitsGap)
         {
-            // Limits would count the deleted messages of a channel, which go only once the stream is read.
-            if (channel.Tail is { IsMirror: false, Early: { } early, Deleting: [] } && !channel.Machine.CountsDeleted && early.CanAdmit(publish.Header))
+            if (channel.Tail?.TakesEarly(publish.Header) == true)
             {
                 return false;
             }

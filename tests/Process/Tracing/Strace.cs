@@ -62,8 +62,11 @@ internal static class Strace
         AttachAsync(processId, FailureOptions(output, call, path, number: 1));
 
     /// <summary>Lets no sync of a running server end, until the tracer is killed. Returns once the tracer is at work.</summary>
-    public static Task<Process> HoldSyncsAsync(int processId) =>
-        AttachAsync(processId, ["-f", "-o", "/dev/null", "-e", "trace=fdatasync", "-e", "inject=fdatasync:delay_enter=600000000"]);
+    public static Task<Process> HoldSyncsAsync(int processId) => DelaySyncsAsync(processId, milliseconds: 600_000);
+
+    /// <summary>The same for syncs that only take longer.</summary>
+    public static Task<Process> DelaySyncsAsync(int processId, int milliseconds) =>
+        AttachAsync(processId, ["-f", "-o", "/dev/null", "-e", "trace=fdatasync", "-e", $"inject=fdatasync:delay_enter={milliseconds * 1000}"]);
 
     private static async Task<Process> AttachAsync(int processId, string[] options)
     {

@@ -236,6 +236,14 @@ public sealed class NatsDirectoryTests
         Assert.Contains(reason, Assert.Throws<InvalidDataException>(() => ImportedSettings.Of(stream, static _ => { })).Message, StringComparison.Ordinal);
     }
 
+    /// <summary>So is a stream that began as a channel, and has been through nats-server.</summary>
+    [Fact]
+    public void StreamOfTheYear1_HasNoCreationTime()
+    {
+        var stream = new NatsFiles().WithStream(created: "0001-01-01T00:00:00Z").Open().ReadStreams().Single();
+        Assert.Equal(0, ImportedSettings.Of(stream, static _ => { }).Created);
+    }
+
     [Fact]
     public void AnyBytes_GiveStreamsOrARefusalWithinALimitOfMemory() => Mutations.Of(Whole).ForAll(
         static files => Mutations.Survive(() =>

@@ -1,5 +1,6 @@
 using System.Text;
 using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
@@ -49,7 +50,26 @@ public sealed class EarlyTailTests : IDisposable
         _stream.LeadEarly(Kinds[kind]);
         var builder = new RecordBatchBuilder(RecordEncryption.None);
         builder.Add(NewRecord.Of("orders.a"u8, [], [], Encoding.UTF8.GetBytes($"NATS/1.0\r\n{header}\r\n\r\n"), []));
-        Assert.Equal(isAdmitted, _stream.Early.CanAdmit(LoggedBatch.Read(builder.Build(producerId: 1, batchNumber: 1))));
+        Assert.Equal(isAdmitted, _stream.Tail.TakesEarly(LoggedBatch.Read(builder.Build(producerId: 1, batchNumber: 1))));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Publish_WaitsWhileLimitsWouldCountADeletedMessage(bool isApplied)
+    {
+        _stream.Publish(["orders.a", "orders.a"]);
+        _stream.LeadEarly(Settings);
+        if (isApplied)
+        {
+            _stream.Apply(new ChannelCommand { DeleteMessage = new DeleteMessage { Sequence = 2 } });
+        }
+        else
+        {
+            _stream.Tail.Deleting.Add(2);
+        }
+
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.Add(NewRecord.Of("orders.a"u8, [], [], [], []));
+        Assert.False(_stream.Tail.TakesEarly(LoggedBatch.Read(builder.Build(producerId: 1, batchNumber: 2))));
     }
 
     [Fact]

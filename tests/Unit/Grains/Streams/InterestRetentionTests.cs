@@ -60,6 +60,19 @@ public sealed class InterestRetentionTests : IDisposable
         Assert.Equal((left, 2ul), (_stream.Messages.Count(), _stream.Messages.Last()));
     }
 
+    [Fact]
+    public void ACopyThatLeaves_ReleasesWhatWasUnderWayForIt()
+    {
+        Lead(StreamRetention.Interest);
+        _interest.Copiers = [new StreamCopier("COPY", [])];
+        var apply = _stream.Propose("jobs.a");
+        _interest.Copiers = [];
+        RemoveDone();
+        apply();
+        RemoveDone();
+        Assert.Equal((1ul, 0), (_stream.Machine.LastSequence, _stream.Messages.Count()));
+    }
+
     [Theory]
     [InlineData(StreamRetention.Interest)]
     [InlineData(StreamRetention.WorkQueue)]

@@ -49,6 +49,8 @@ internal sealed class StreamFixture : IDisposable
 
     public StreamTail Early => _tail.Early!;
 
+    public LeaderTail Tail => _tail;
+
     /// <summary>Whether trimmed messages are still on the disk.</summary>
     public bool HoldsTrimmed => _log.HoldsTrimmed;
 
@@ -121,6 +123,15 @@ internal sealed class StreamFixture : IDisposable
         }
 
         return VerdictCodec.Decode(Append(builder.Build(producerId: 1, batchNumber: ++_index), now).Verdicts.Span) ?? [];
+    }
+
+    /// <summary>Proposes a message, which is applied when the result is called.</summary>
+    public Action Propose(string subject)
+    {
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), [], [], [], []));
+        var stamped = _tail.Stamp(builder.Build(producerId: 1, batchNumber: ++_index), term: 1, Second, isOwn: false);
+        return () => Apply(LoggedBatch.Read(stamped));
     }
 
     /// <summary>Publishes a message with each number as its id, in one batch; returns the refused ones with their reasons.</summary>
@@ -224,9 +235,10 @@ internal sealed class StreamFixture : IDisposable
         }
     }
 
-    private RecordBatch Append(Memory<byte> bytes, long now, bool isOwn = false)
+    private RecordBatch Append(Memory<byte> bytes, long now, bool isOwn = false) => Apply(LoggedBatch.Read(_tail.Stamp(bytes, term: 1, now, isOwn)));
+
+    private RecordBatch Apply(RecordBatch batch)
     {
-        var batch = LoggedBatch.Read(_tail.Stamp(bytes, term: 1, now, isOwn));
         if (Machine.Apply(batch) && batch.Count > 0)
         {
             _log.Append(batch, _index);
