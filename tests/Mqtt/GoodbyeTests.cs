@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Bayou.TestKit;
+using NATS.Net;
 using Xunit;
 using static Bayou.MqttTests.Wire;
 
@@ -106,6 +107,35 @@ public sealed class GoodbyeTests(SharedServer server)
         Assert.True(await watcher.ReceiveAsync() is { Payload: "online", Qos: 0, Properties: [] });
         await watcher.SubscribeAsync(hello.WillTopic, 1);
         Assert.True(!retains || await watcher.ReceiveAsync() is { Payload: "online", Qos: 0, IsRetained: true });
+    }
+
+    /// <summary>They would count for <c>max_waiting</c>, and push out messages of QoS 1.</summary>
+    [Fact]
+    public async Task Heartbeats_on_the_topic_of_a_will_do_not_pile_up_for_a_session_that_is_away()
+    {
+        var away = Hello.Lasting(5);
+        using var first = await ConnectAsync(await server.GetPortAsync(), away);
+        await first.SubscribeAsync($"{_name}/#", 1);
+        await first.DisconnectAsync();
+        using var device = await ConnectAsync(server.Port, new Hello { WillTopic = _name, WillQos = 1 });
+        foreach (var payload in (string[])["online", "online", "busy", "busy"])
+        {
+            await device.PublishAsync(_name, payload, qos: 0);
+        }
+
+        await using var nats = await server.ConnectNatsAsync();
+        await device.PublishAsync($"{_name}/alarm", "alarm");
+        var log = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_log");
+        var last = (await log.GetAsync(new() { LastBySubj = _name })).Message;
+        Assert.Contains("Nats-TTL: 60", Encoding.ASCII.GetString(Convert.FromBase64String(last.Hdrs!)), StringComparison.Ordinal);
+        using var back = await ConnectAsync(server.Port, away);
+        foreach (var payload in (string[])["online", "busy", "alarm"])
+        {
+            var message = await back.ReceiveAsync();
+            Assert.Equal((payload, 0), (message.Payload, message.Properties.Length));
+        }
+
+        await device.DisconnectAsync();
     }
 
     /// <summary>The next connection sets the fence only if the will may still be on its way.</summary>

@@ -78,6 +78,9 @@ public sealed class HubLimitTests(HubWithEdge pair) : IClassFixture<HubWithEdge>
     public async Task A_packet_of_the_size_that_the_client_is_told_is_stored()
     {
         using var device = await pair.ConnectAsync("sizes", Hello.Lasting(5));
+
+        // With No Local its messages also name their origin.
+        await device.SubscribeAsync("other", 4);
         var told = device.ConnAck[^4..].Aggregate(0, static (number, part) => (number << 8) | part);
         Assert.Equal(0, await device.PublishAsync("t", new string('x', told - 10), qos: 2, retain: true));
     }

@@ -26,6 +26,22 @@ public sealed class HubStoreTests
     }
 
     [Fact]
+    public async Task A_second_account_of_a_leaf_does_not_get_the_streams_of_the_first()
+    {
+        const string A = "{ user: a, password: a }", B = "{ user: b, password: b }";
+        await using var hub = new Hub(_leafPort) { More = $"accounts {{ both {{ jetstream: enabled, users: [ {A}, {B} ] }} }}" };
+        await using var edge = new Edge(_leafPort) { More = $"accounts {{ a {{ users: [ {A} ] }}, b {{ users: [ {B} ] }} }}", Accounts = ["a", "b"] };
+        await hub.GetAsync();
+        using var first = await edge.ConnectAsync(new Hello { Login = ("a", "a") });
+        var server = await edge.GetAsync();
+        await Eventually.HoldsAsync(async () =>
+        {
+            using var second = await ConnectAsync(edge.Port, new Hello { Login = ("b", "b") }, code: 3);
+            return server.Log.Contains("for the account a of this leaf", StringComparison.Ordinal);
+        });
+    }
+
+    [Fact]
     public async Task A_topic_that_is_too_long_for_the_hub_is_refused_and_its_connection_stays()
     {
         await using var hub = new Hub(_leafPort);

@@ -101,6 +101,21 @@ public sealed class RetainedTests(SharedServer server)
         Assert.Equal("last", await third.TakeAsync());
     }
 
+    /// <summary>The session is saved for the SUBACK, and next two seconds later.</summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_value_that_is_not_acknowledged_comes_again_after_a_crash_just_behind_the_subscribe()
+    {
+        await using var own = new MqttServer();
+        var hello = Hello.Lasting();
+        using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+        await first.PublishAsync("settings", "on", retain: true);
+        await first.SubscribeAsync("settings", 1);
+        await own.KillAndRestartAsync();
+
+        using var second = await ConnectAsync(own.Port, hello);
+        Assert.Equal("on", await second.TakeAsync());
+    }
+
     /// <summary>A successor of QoS 1 comes from the log, and must not come as a retained message too.</summary>
     [Theory, InlineData(1, 0), InlineData(2, 0), InlineData(1, 1)]
     public async Task An_open_delivery_of_a_value_that_is_replaced_brings_its_successor_once(int qos, int successorQos)

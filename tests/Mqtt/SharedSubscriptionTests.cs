@@ -319,6 +319,46 @@ public sealed class SharedSubscriptionTests(SharedServer server)
     }
 
     [Fact]
+    public async Task A_lasting_member_without_room_is_passed_over_with_qos_2_too()
+    {
+        using var slow = await ConnectAsync(await server.GetPortAsync(), LastingWithWindow(1));
+        using var fast = await ConnectAsync(server.Port, LastingWithWindow(1));
+        await slow.SubscribeAsync(Filter, 2);
+        await fast.SubscribeAsync(Filter, 2);
+        await PublishAsync(10, qos: 2);
+        for (var number = 1; number < 10; number++)
+        {
+            var job = await fast.ReceiveAsync();
+            Assert.Equal($"{number}", job.Payload);
+            await fast.AckAsync(PubRec, job.Id);
+            await fast.ExpectAckAsync(PubRel, job.Id);
+            await fast.AckAsync(PubComp, job.Id);
+        }
+    }
+
+    [Fact]
+    public async Task Messages_of_qos_2_do_not_end_with_a_session_whose_backlog_has_kept_them_unsent()
+    {
+        var hello = LastingWithWindow(2);
+        using var first = await ConnectAsync(await server.GetPortAsync(), hello);
+        await first.SubscribeAsync([(Filter, 2), ($"{_topic}/settings", 1)]);
+        await first.DisconnectAsync();
+        using var publisher = await ConnectAsync(server.Port);
+        foreach (var payload in (string[])["a", "b", "c"])
+        {
+            await publisher.PublishAsync($"{_topic}/settings", payload);
+        }
+
+        await PublishAsync(2, qos: 2);
+        using var back = await ConnectAsync(server.Port, hello);
+        Assert.Equal(("a", "b"), ((await back.ReceiveAsync()).Payload, (await back.ReceiveAsync()).Payload));
+        using var other = await ConnectAsync(server.Port, Hello.Lasting());
+        await other.SubscribeAsync(Filter, 2);
+        using var clean = await ConnectAsync(server.Port, new Hello { Id = hello.Id });
+        Assert.Equal(("0", "1"), (await other.TakeAsync(), await other.TakeAsync()));
+    }
+
+    [Fact]
     public async Task A_member_whose_window_is_full_of_other_messages_is_passed_over()
     {
         var topic = UniqueName.Next("jobs");
@@ -338,6 +378,8 @@ public sealed class SharedSubscriptionTests(SharedServer server)
         await busy.AckAsync(PubAck, job.Id);
         Assert.Equal("4", await busy.TakeAsync());
     }
+
+    private static Hello LastingWithWindow(int window) => Hello.Lasting(5) with { Properties = [0x11, .. Four(3600), 0x21, .. Two(window)] };
 
     private async Task PublishAsync(int count, int qos = 1, int? port = null)
     {

@@ -480,7 +480,7 @@ public sealed class StandardTests(SharedServer bayou, Mosquitto mosquitto)
         byte[] none = version == 5 ? [0] : [];
         var hello = new Hello(version) { Id = clientId, WillTopic = $"{_topic}/will", Login = ("other", "o") };
         await client.SendAsync([.. hello.Encode(), .. Packet(0x82, [0, 1, .. none, .. Text(_topic), 2])]);
-        var limits = version == 5 ? Sized([0x21, .. Two(1024), 0x22, .. Two(64), 0x27, .. Four(100_000 - 64)]) : [];
+        var limits = version == 5 ? Sized([0x21, .. Two(1024), 0x22, .. Two(64), 0x27, .. Four(100_000 - 128)]) : [];
         Assert.Equal([0, 0, .. limits], await client.ExpectAsync(0x20));
         Assert.Equal([0, 1, .. none, 2], await client.ExpectAsync(0x90));
         foreach (var length in (int[])[127, 128, 16_383, 16_384])

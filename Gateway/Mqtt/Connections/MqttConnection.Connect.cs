@@ -17,8 +17,8 @@ internal sealed partial class MqttConnection
 
     private const int TopicAliasMaximum = 64;
 
-    /// <summary>The part of <c>max_payload</c> that a client is not offered, since its messages get a header.</summary>
-    private const int HeaderRoomBytes = 64;
+    /// <summary>The part of <c>max_payload</c> that a client is not offered, since its messages get headers such as their QoS and origin.</summary>
+    private const int HeaderRoomBytes = 128;
 
     /// <summary>The key of the session, once this connection has asked for it.</summary>
     private string? _key;

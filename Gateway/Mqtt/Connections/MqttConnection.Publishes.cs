@@ -38,6 +38,9 @@ internal sealed partial class MqttConnection
     /// </summary>
     private byte[] _loggedWillSubject = [];
 
+    /// <summary>The checksum of the last such message. A heartbeat that repeats it may overtake the will, since that one still follows.</summary>
+    private uint? _lastOrdered;
+
     /// <summary>Whether the session has changed in a way that must be stored before the round goes on.</summary>
     private bool _needsSave;
 
@@ -83,7 +86,8 @@ internal sealed partial class MqttConnection
             return ProtocolError.None;
         }
 
-        var isOrdered = packet.Qos == 0 && subject.SequenceEqual(_loggedWillSubject) && _account!.Stores.Log.Stream.IsReachable;
+        var isOnWillSubject = subject.SequenceEqual(_loggedWillSubject);
+        var isOrdered = isOnWillSubject && packet.Qos == 0 && Checksum.Crc32C(packet.Payload) != _lastOrdered && _account!.Stores.Log.Stream.IsReachable;
         var isBirth = BirthCertificates.IsBirth(subject);
         headers = isOrdered ? WriteOrderedHeaders(packet) : headers;
         if (FindMisfit(subject, headers.Length + packet.Payload.Length) is { } misfit)
@@ -140,6 +144,7 @@ internal sealed partial class MqttConnection
             Headers = headers,
             Payload = packet.Payload,
         };
+        _lastOrdered = isOrdered || (isOnWillSubject && packet.Qos > 0) ? Checksum.Crc32C(packet.Payload) : _lastOrdered;
         var retainsFirst = packet.IsRetained && !isMapped;
         var mustAnnounce = packet.IsRetained && isMapped && !_account!.Stores.Unstored.AnnounceAsync().IsCompleted;
         if (retainsFirst || mustAnnounce || isOrdered || _held.Count > 0 || (id is not null && _session!.IsPersistent) || (!isMapped && isBirth))
@@ -170,7 +175,7 @@ internal sealed partial class MqttConnection
     private byte[] WriteOrderedHeaders(in PublishPacket packet)
     {
         WriteHeaders(_headers ??= new(), qos: 1, packet.IsRetained, packet.Properties, AllowedProperties.Publish);
-        return HeaderBlock.Rewrite(_headers.WrittenSpan, HeaderBlock.Line(MqttHeaders.Ordered, "1"u8));
+        return HeaderBlock.Rewrite(_headers.WrittenSpan, HeaderBlock.Line(MqttHeaders.Ordered, _lastOrdered is null ? "1"u8 : MqttHeaders.Later));
     }
 
     private void OnRelease(ushort packetId)

@@ -265,6 +265,7 @@ internal sealed partial class MqttConnection
             return (ReasonCode)record.Qos;
         });
         session.Subscribe(_subscriptions, end);
+        session.ExpectRetained(wantRetained);
         if ((readsLog || session.IsPersistent) && !await TrySaveFiltersAsync(added))
         {
             results = [.. results.Zip(packet.Filters, (result, requested) => added.Contains(requested.Filter) ? ReasonCode.QuotaExceeded : result)];

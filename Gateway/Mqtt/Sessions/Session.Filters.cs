@@ -119,6 +119,7 @@ internal sealed partial class Session
             places[filter] = (Math.Min(read.After, places.GetValueOrDefault(filter).After ?? ulong.MaxValue), until);
         }
 
+        Array.ForEach(_expectRetained, one => places[one.Filter] = (0, null));
         return places;
     }
 }

@@ -36,6 +36,7 @@ internal sealed partial class Session : ILogReader
     /// <summary>Packet ids whose PUBREL is to be sent.</summary>
     private readonly List<ushort> _releases = [];
 
+    private SubscriptionRecord[] _expectRetained = [];
     private Task _sending = Task.CompletedTask;
     private long _queuedBytes;
     private long _deliveryCount;
@@ -109,6 +110,15 @@ internal sealed partial class Session : ILogReader
         }
     }
 
+    /// <summary>During a pause: has the next save note that some subscriptions are owed their retained messages, which a crash would otherwise lose.</summary>
+    public void ExpectRetained(IEnumerable<SessionSubscription> subscriptions)
+    {
+        lock (_gate)
+        {
+            _expectRetained = IsPersistent ? [.. subscriptions.Select(static one => one.Record).Where(static one => one.Qos > 0)] : [];
+        }
+    }
+
     /// <summary>Sends the retained messages of some subscriptions, and then what has come since <see cref="Pause"/>.</summary>
     /// <param name="subscriptions">The subscriptions. A filter that stands more than once gets its messages as often.</param>
     /// <param name="until">The end of the retained messages once these had begun. They get later ones as new messages.</param>
@@ -128,7 +138,7 @@ internal sealed partial class Session : ILogReader
                 _retainedReads[ofFilter.Key] = first!;
             }
 
-            _resumeCount++;
+            (_resumeCount, _expectRetained) = (_resumeCount + 1, []);
         }
 
         _wake.Set();
@@ -212,6 +222,7 @@ internal sealed partial class Session : ILogReader
             {
                 if (!await TrySendQueuedAsync(batch) && !await TryFillQueueAsync().WaitAsync(_stopping.Token))
                 {
+                    ForgetPassedMoves();
                     await _wake.WaitAsync();
                 }
             }
@@ -350,8 +361,7 @@ internal sealed partial class Session : ILogReader
         }
 
         var life = MqttHeaders.IsPlain(message.Headers) ? null : MqttHeaders.ReadNumber(message.Headers, MqttHeaders.Expiry);
-        var headers = life is null ? message.Headers : MessageLog.WithoutTtl(message.Headers);
-        var published = new PublishedMessage { Subject = waiting.Subject, Headers = headers, Payload = message.Payload };
+        var published = new PublishedMessage { Subject = waiting.Subject, Headers = MessageLog.WithoutTtl(message.Headers), Payload = message.Payload };
         var age = life is null ? 0 : AgeOf(message);
         var flags = new PublishFlags(waiting.Qos, record.Id, waiting.ShowsRetain, IsDuplicate: !waiting.IsFirst);
         var (isExpired, permissions) = (waiting.IsFirst && age >= life && age > 0, _output.Connection.Permissions);
@@ -393,6 +403,11 @@ internal sealed partial class Session : ILogReader
             EndWithholding(delivery);
             _openCount -= delivery.IsOpen ? 1 : 0;
             delivery.Member?.Complete(delivery.Record.Sequence);
+            if (!delivery.Record.IsRetained)
+            {
+                EndMove(delivery.Record.Sequence);
+            }
+
             SaveSoon();
         }
     }
@@ -580,6 +595,11 @@ internal sealed partial class Session : ILogReader
         else
         {
             _retainedReads.Remove(record.Filter);
+            if (IsPersistent && record.Qos > 0)
+            {
+                // The stored session still says that values are owed, even if there were none.
+                SaveSoon();
+            }
         }
     }
 

@@ -22,6 +22,12 @@ internal sealed partial class Session
     /// <summary>With those that have unsubscribed and still have messages. The first that has unread messages is read next.</summary>
     private readonly List<ShareMember> _members = [];
 
+    /// <summary>The copies in the inbox that this connection has made and not yet completed, by their sequences. Each still takes its member's room.</summary>
+    private readonly Dictionary<ulong, ShareMember> _moved = [];
+
+    /// <summary>How far the log is to be read before messages move into the inbox; null if none wait for that.</summary>
+    private ulong? _movesAfter;
+
     /// <summary>Whether a shared subscription has filled the queue last, so that it is the log's turn.</summary>
     private bool _hasReadShare;
 
@@ -120,15 +126,48 @@ internal sealed partial class Session
     {
         lock (_gate)
         {
-            return _openCount >= _window && _inFlight.Values.Any(one => one.IsOpen && (one.Member != member || !member.Holds(one.Record.Sequence)));
+            return _openCount >= _window && _inFlight.Values.Any(one => one.IsOpen && !IsOwn(one));
+        }
+
+        bool IsOwn(Delivery one) => one.Member == member ? member.Holds(one.Record.Sequence)
+            : !one.Record.IsRetained && _moved.GetValueOrDefault(one.Record.Sequence) == member;
+    }
+
+    /// <summary>Under the lock.</summary>
+    private void EndMove(ulong copy)
+    {
+        if (_moved.Remove(copy, out var member))
+        {
+            member.CountMoved(-1);
         }
     }
+
+    /// <summary>Frees the room of copies that the session has read past without a delivery, as of one that is denied or gone.</summary>
+    private void ForgetPassedMoves()
+    {
+        lock (_gate)
+        {
+            if (_moved.Count > 0 && _queue.Count == 0)
+            {
+                Advance();
+                var open = _inFlight.Values.Where(static one => one is { IsOpen: true, Record.IsRetained: false }).Select(static one => one.Record.Sequence);
+                _moved.Keys.Where(copy => copy <= _read).Except(open).ToList().ForEach(EndMove);
+            }
+        }
+    }
+
+    /// <summary>
+    /// Under the lock: whether a member's messages would wait in the inbox behind a backlog. No other member could get them there, so they stay with the
+    /// shared subscription until that is sent. Messages that come meanwhile do not hold them up.
+    /// </summary>
+    private bool WaitsForBacklog(ShareMember member) =>
+        _isBehind && IsPersistent && member.Subscription.Record.Qos == 2 && _read < (_movesAfter ??= _stores.Log.Position);
 
     /// <summary>Under the lock: the member whose messages fill the queue next; null if none has any, or it is the log's turn.</summary>
     private ShareMember? TakeShareTurn()
     {
         var isLogsTurn = _hasReadShare && _isBehind;
-        var member = isLogsTurn || _pauseCount > 0 || _openCount >= _window ? null : _members.Find(static one => one.HasUnread);
+        var member = isLogsTurn || _pauseCount > 0 || _openCount >= _window ? null : _members.Find(one => one.HasUnread && !WaitsForBacklog(one));
         _hasReadShare = member is not null;
         if (member is not null)
         {
@@ -190,7 +229,7 @@ internal sealed partial class Session
             {
                 // The inbox is read before more is moved into it, which no other member could get any more.
                 Advance();
-                _isBehind = true;
+                (_isBehind, _movesAfter) = (true, null);
             }
         }
 
@@ -219,7 +258,15 @@ internal sealed partial class Session
         try
         {
             var id = Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{member.Share.Key}:{message.Sequence}:{message.Timestamp}"));
-            await _stores.Log.Stream.WriteAsync(SessionSubscription.InboxSubjectOf(inbox.Session), headers, message.Payload, id);
+            var copy = await _stores.Log.Stream.WriteAsync(SessionSubscription.InboxSubjectOf(inbox.Session), headers, message.Payload, id);
+            lock (_gate)
+            {
+                if (inbox.Session == Key && copy is { } sequence && _moved.TryAdd(sequence, member))
+                {
+                    member.CountMoved(1);
+                }
+            }
+
             member.Complete(message.Sequence);
             return null;
         }

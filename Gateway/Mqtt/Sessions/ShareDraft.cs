@@ -149,6 +149,16 @@ internal sealed partial class ShareDraft
         }
     }
 
+    /// <summary>Takes a member's <see cref="MemberRecord.Moved"/>.</summary>
+    public void SetMoved(long id, int count)
+    {
+        if (_members.Find(id) is { Server: not null } member && member.Moved != count)
+        {
+            _members.Replace(member with { Moved = count });
+            HasProgress = true;
+        }
+    }
+
     /// <summary>Names the inbox for some of a member's messages, unless they have one.</summary>
     public void BeginMoves(long id, IReadOnlyDictionary<ulong, InboxRecord> inboxes)
     {
@@ -196,7 +206,7 @@ internal sealed partial class ShareDraft
         _members.Remove(id);
         if (stays && member.Window > 0)
         {
-            _members.Add(member with { Server = null, Taken = [], Refused = [], Sending = [], Barred = null, Waits = false });
+            _members.Add(member with { Server = null, Taken = [], Refused = [], Sending = [], Barred = null, Waits = false, Moved = 0 });
         }
 
         MustBeStored = true;
@@ -316,7 +326,8 @@ internal sealed partial class ShareDraft
         return present.Select(member => (member, member.IsBusy && !areAllBusy ? 0 : RoomOf(member)));
     }
 
-    private int RoomOf(MemberRecord member) => Math.Max(0, Math.Min(member.Window, Math.Max(1, _maxOpen / _members.Count)) - member.Taken.Length);
+    private int RoomOf(MemberRecord member) =>
+        Math.Max(0, Math.Min(member.Window - member.Moved, Math.Max(1, _maxOpen / _members.Count)) - member.Taken.Length);
 
     /// <summary>A member during one deal.</summary>
     private sealed record Hand(MemberRecord Member, int Room)

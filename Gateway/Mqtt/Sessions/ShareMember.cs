@@ -26,6 +26,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
     private readonly HashSet<ulong> _sending = [];
     private readonly Dictionary<ulong, InboxRecord> _moving = [];
     private HashSet<ulong> _taken = [];
+    private int _movedCount;
     private bool _waits;
     private bool _isSubscribed = true;
 
@@ -125,6 +126,20 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
         share.WakeIfBehind();
     }
 
+    /// <summary>Changes its <see cref="MemberRecord.Moved"/>.</summary>
+    public void CountMoved(int change)
+    {
+        lock (_gate)
+        {
+            _movedCount += change;
+        }
+
+        if (change < 0)
+        {
+            share.WakeIfBehind();
+        }
+    }
+
     /// <summary>Called when the session's window may have room again.</summary>
     public void OnRoom()
     {
@@ -201,6 +216,7 @@ internal sealed class ShareMember(SharedSubscription share, MemberRecord joining
 
             draft.Describe(Id, Rights, _waits, _stays is null ? _sending : Nothing);
             draft.SetBusy(Id, isBusy);
+            draft.SetMoved(Id, _movedCount);
             draft.BeginMoves(Id, _moving);
             if (_stays is { } stays)
             {

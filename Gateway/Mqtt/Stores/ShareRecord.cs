@@ -64,6 +64,9 @@ internal sealed record MemberRecord
     /// <summary>Whether its session's window is full, and also has other messages than these. It is then passed over, unless all members are.</summary>
     public bool IsBusy { get; init; }
 
+    /// <summary>The number of its messages of QoS 2 that have moved into its session's inbox, and still take places in its window.</summary>
+    public int Moved { get; init; }
+
     /// <summary>The sequences that were dealt to it, and that it has not completed.</summary>
     public ulong[] Taken { get; init => field = value ?? []; } = [];
 

@@ -16,6 +16,9 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
 {
     private const int UsualReplicas = 3;
 
+    /// <summary>Names the account at the leaf. Two that are joined to one account of the hub would otherwise read and sweep each other's streams.</summary>
+    private const string OwnerKey = "leaf_account";
+
     private readonly HubApi _hub = new(account, settings.Options.Mqtt.Domain!, PrefixOf(NameOf(settings)), services.Time)
     {
         RoomBytes = settings.Options.MaxPendingBytes / 4,
@@ -46,12 +49,13 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
         }
 
         var configs = MqttStreams.NewConfigs(MqttStreams.DuplicateWindow);
-        var found = await Task.WhenAll(
-            FindAsync("sessions", creates, configs.Sessions), FindAsync("log", creates, configs.Log), FindAsync("rmsgs", creates, configs.Retained));
+        configs.Sessions["metadata"] = new JsonObject { [OwnerKey] = account.Name };
+        HubStream?[] found = [await FindAsync("sessions", creates, configs.Sessions)];
         if (found[0] is { } sessions)
         {
             // A server that does not know the filters of a scan refuses this one, which selects by nothing else.
             await sessions.ScanAsync(["none"], after: 0, count: 1);
+            found = [sessions, .. await Task.WhenAll(FindAsync("log", creates, configs.Log), FindAsync("rmsgs", creates, configs.Retained))];
         }
 
         _hasAnswered = true;
@@ -101,6 +105,12 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
         if (info["error"] is { } error)
         {
             throw _hub.Failure($"has refused the stream {name}: {error["description"]}");
+        }
+
+        if ((string?)info["config"]?["metadata"]?[OwnerKey] is { } owner && owner != account.Name)
+        {
+            var advice = $"give {account.Name} its own account there, or change {OwnerKey} in that stream's metadata if the account was renamed";
+            return creates ? throw _hub.Failure($"keeps {name} for the account {owner} of this leaf: {advice}") : null;
         }
 
         var (created, allowsTtl) = (HubStream.CreatedOf(info), (bool?)info["config"]?["allow_msg_ttl"] == true);

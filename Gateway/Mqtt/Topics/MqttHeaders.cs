@@ -33,6 +33,9 @@ internal static class MqttHeaders
     /// <summary>Marks a message that was published with QoS 0 and is sent so. It passes for one of QoS 1 only to keep its place in the log.</summary>
     public static ReadOnlySpan<byte> Ordered => "Nmqtt-Ordered"u8;
 
+    /// <summary>The value of <see cref="Ordered"/> after a connection's first such message. The log drops these soon, or they would crowd out others.</summary>
+    public static ReadOnlySpan<byte> Later => "2"u8;
+
     public static ReadOnlySpan<byte> Retain => RetainName;
 
     /// <summary>The key of the publisher's session, if that does not want its own messages.</summary>
