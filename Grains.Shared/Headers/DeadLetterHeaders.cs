@@ -62,8 +62,10 @@ public sealed record DeadLetterHeaders(string Stream, string Consumer, ulong Seq
     /// <summary>
     /// Whether a message is a dead letter that was sent again for one consumer alone, whose name is then in its reply field.
     /// </summary>
-    public static bool IsResent(in Record message) =>
-        !message.ReplyTo.IsEmpty && !HeaderBlock.Find(message.Headers, "Nats-Dead-Letter-Resent"u8).IsEmpty;
+    public static bool IsResent(in Record message) => !message.ReplyTo.IsEmpty && SaysResent(message);
+
+    /// <summary>The same in a work queue, where it is for the consumer that has its subject. Copies of it in other streams lack the reserved id.</summary>
+    public static bool IsResentJob(in Record message) => IsReserved(message.MessageId) && SaysResent(message);
 
     /// <summary>The headers of the letter. Those that the original's stream has acted on are left out, or the next stream would act on them too.</summary>
     /// <remarks>The owner of a consumer chooses where its letters go, so the original's sender is not vouched for.</remarks>
@@ -82,4 +84,6 @@ public sealed record DeadLetterHeaders(string Stream, string Consumer, ulong Seq
         ];
         return HeaderBlock.Rewrite(SenderHeader.Distrust(original), added.AsSpan(), "Nats-", ClientPrefix);
     }
+
+    private static bool SaysResent(in Record message) => !HeaderBlock.Find(message.Headers, "Nats-Dead-Letter-Resent"u8).IsEmpty;
 }

@@ -33,9 +33,12 @@ public sealed partial class MessageSchedule
     /// <summary>False for a cron expression whose day never comes, such as the 30th of February.</summary>
     public bool CanFire => First(Second) != Never;
 
-    /// <summary>Whether a message is a NATS Streaming client's and waits for its time. Its subscribers get only the copy.</summary>
-    public static bool IsDelayed(in Record message) =>
-        message.Subject.StartsWith(DelayPrefix) && !HeaderBlock.Find(message.Headers, "Nats-Schedule"u8).IsEmpty;
+    /// <summary>Whether a message is a NATS Streaming client's and waits for its time. Subscribers and consumers get only the copy.</summary>
+    public static bool IsDelayed(in Record message) => IsDelayed(message.Subject, message.Headers);
+
+    /// <inheritdoc cref="IsDelayed(in Record)"/>
+    public static bool IsDelayed(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers) =>
+        subject.StartsWith(DelayPrefix) && !HeaderBlock.Find(headers, "Nats-Schedule"u8).IsEmpty;
 
     /// <summary>Reads a message's schedule; null if it has none, or an invalid one.</summary>
     public static MessageSchedule? Read(ReadOnlySpan<byte> headers) =>

@@ -2,7 +2,9 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Replication;
+using Bayou.Storage.Subjects;
 using Google.Protobuf;
 
 namespace Bayou.Grains.ChannelReplicas;
@@ -12,6 +14,8 @@ internal sealed class ChannelTrims(ChannelReplica channel, ReplicaServices servi
 {
     /// <summary>How long the answer to a change waits for removals: less than clients wait for it. What is left then goes with the next ticks.</summary>
     private static readonly TimeSpan LimitTimeout = TimeSpan.FromSeconds(3);
+
+    private static readonly SubjectFilter Delayed = new([.. MessageSchedule.DelayPrefix, (byte)'>']);
 
     private bool _isFullNoticed;
 
@@ -112,7 +116,7 @@ internal sealed class ChannelTrims(ChannelReplica channel, ReplicaServices servi
             channel.Replica.Propose(excess, channel.MaySkipSync);
         }
 
-        if (HoldsAcknowledged && Volatile.Read(ref _newSubscriptions) == 0 && TakeBelow(channel.Machine.FirstUnacknowledged) is { } acknowledged)
+        if (HoldsAcknowledged && Volatile.Read(ref _newSubscriptions) == 0 && TakeBelow(FindFirstNeeded()) is { } acknowledged)
         {
             channel.Replica.Propose(acknowledged);
         }
@@ -139,6 +143,12 @@ internal sealed class ChannelTrims(ChannelReplica channel, ReplicaServices servi
 
         return new ChannelCommand { Trim = trim }.ToByteArray();
     }
+
+    /// <summary>Subscribers pass over a delayed message, which looks like an ack. It stays until its time has come.</summary>
+    private ulong FindFirstNeeded() =>
+        channel.Tail!.Stream is { Settings.AllowsSchedules: true } stream && stream.Subjects.TryFindNext(Delayed, after: 0, out var first)
+            ? Math.Min(first, channel.Machine.FirstUnacknowledged)
+            : channel.Machine.FirstUnacknowledged;
 
     private bool IsOverLimits(long now)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
@@ -13,6 +14,7 @@ namespace Bayou.Grains.ChannelReplicas;
 /// </summary>
 internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, ReplicaServices services)
 {
+    private readonly ConcurrentDictionary<string, string[]> _volatile = new(StringComparer.Ordinal);
     private Task _removal = Task.CompletedTask;
     private bool _isRemoving;
 
@@ -70,7 +72,33 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
         }
         else if (stream.Interest is null)
         {
-            stream.Interest = new InterestRetention(channel.Machine, stream, log.OpenReader()) { Copiers = Copiers };
+            stream.Interest = new InterestRetention(channel.Machine, stream, log.OpenReader())
+            {
+                VolatileFilters = _volatile.Select(static consumer => consumer.Value),
+                Copiers = Copiers,
+            };
+        }
+    }
+
+    /// <summary>Notes the filters of a volatile consumer, or with null its end. The stream may get interest retention while it runs. Any thread.</summary>
+    public void NoteVolatile(string name, string[]? filters)
+    {
+        if (filters is not null)
+        {
+            _volatile[name] = filters;
+        }
+        else if (!_volatile.TryRemove(name, out _))
+        {
+            return;
+        }
+
+        if (channel.Stream is { Retention: not StreamRetention.Limits })
+        {
+            channel.Replica.Post(new WorkerAction(_ =>
+            {
+                channel.Tail?.Stream?.Interest?.OnConsumersChanged();
+                RemoveDone();
+            }));
         }
     }
 

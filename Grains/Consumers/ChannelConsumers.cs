@@ -309,7 +309,7 @@ internal sealed partial class ChannelConsumers(
     /// <summary>Ends the consumers here; the new leader of the channel resumes them from the log.</summary>
     public void End()
     {
-        _isOver = true;
+        EndReign();
         foreach (var delivery in Table.Running)
         {
             delivery.Stop(channel.IsEnded ? ReceiverNotice.ConsumerDeleted : ReceiverNotice.LeadershipChange);
@@ -319,7 +319,7 @@ internal sealed partial class ChannelConsumers(
     /// <summary>Ends the consumers before a new leader takes over; completes when all accepted acks are in the log.</summary>
     public Task LeaveAsync()
     {
-        _isOver = true;
+        EndReign();
         return Task.WhenAll(Table.Running.Select(static delivery => delivery.LeaveAsync()));
     }
 
@@ -335,6 +335,15 @@ internal sealed partial class ChannelConsumers(
         }
 
         return jobs;
+    }
+
+    private void EndReign()
+    {
+        _isOver = true;
+        foreach (var name in _volatile.Keys)
+        {
+            channel.Removals.NoteVolatile(name, filters: null);
+        }
     }
 
     /// <summary>Starts a consumer's delivery, and retries for as long as this silo leads, since nothing else would start it.</summary>
@@ -518,6 +527,7 @@ internal sealed partial class ChannelConsumers(
 
     private void NoteVolatility(ConsumerDelivery delivery, ConsumerSettings settings)
     {
+        channel.Removals.NoteVolatile(settings.Name, settings.IsVolatile && !_isOver ? settings.Filters : null);
         if (settings.IsVolatile)
         {
             _volatile[settings.Name] = delivery;
@@ -582,11 +592,16 @@ internal sealed partial class ChannelConsumers(
 
         if (restarts)
         {
-            await delivery.HandOverAsync(settings);
+            var isLogWhole = await delivery.HandOverAsync(settings);
             Table.Remove(settings.Name);
             delivery = await FindAsync(settings.Name) ?? throw ProposalQueue.NotLeader(leader: null);
+            if (isLogWhole)
+            {
+                delivery.TrustLog();
+            }
         }
 
+        NoteVolatility(delivery, settings);
         delivery.QueueTakenJobs(taken);
         delivery.Resume(settings);
         return new ConsumerChange(ConsumerOutcome.Done, await delivery.InspectAsync());
@@ -696,6 +711,7 @@ internal sealed partial class ChannelConsumers(
         delivery.Stop(ReceiverNotice.ConsumerDeleted);
         Table.Remove(name);
         _volatile.TryRemove(name, out _);
+        channel.Removals.NoteVolatile(name, filters: null);
         delivery.Jobs?.Forget(name);
         ForgetNames();
     }

@@ -172,11 +172,11 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         if (channel.Stream is not { Mirror: null, IsCounter: false } stream || stream is { MaxMessagesPerSubject: > 0, DiscardsNewPerSubject: false }
             || (stream.Retention == StreamRetention.Limits && await HasNewerAsync(subject)))
         {
-            return "its original is gone, and a copy could displace or contradict newer messages of this stream";
+            return "its original is gone or released for removal, and a copy could displace or contradict newer messages of this stream";
         }
 
         return SubjectFilter.Of(consumer.Filters)?.Matches(subject) == false
-            ? "its original is gone, and the consumer's filter no longer matches its subject"
+            ? "its original is gone or released for removal, and the consumer's filter no longer matches its subject"
             : null;
     }
 

@@ -23,6 +23,7 @@ internal sealed partial class ConsumerDelivery
     /// <summary>Null for a consumer that was never ordered, as is <see cref="_keys"/>.</summary>
     private KeyOrder? _order;
     private KeyReader? _keys;
+    private bool _trustsLog;
 
     /// <summary>How many messages were gone from the channel at the last sweep.</summary>
     private ulong _sweptGone;
@@ -39,16 +40,22 @@ internal sealed partial class ConsumerDelivery
         _order is { } order && (order.IsAwaited || IsSettling || order.TryPeekReady(out _) || (!order.IsFull && order.TryFindInherited(0, out _)));
 
     /// <summary>Ends the delivery, so that one with other settings goes on from the log. Completes when the log has all that this one knows.</summary>
-    public async Task HandOverAsync(ConsumerSettings settings)
+    /// <returns>Whether the log names each pending message that was ever sent, so that the next delivery may <see cref="TrustLog"/>.</returns>
+    public async Task<bool> HandOverAsync(ConsumerSettings settings)
     {
-        await Executor.RunAsync(() =>
+        var isLogWhole = await Executor.RunAsync(async () =>
         {
+            _isHeld = true;
             _plan.Change(settings);
             _plan.FindUnacknowledged(_ => settings.OrderBy.Length > 0).ForEach(_plan.Failed.NoteSent);
-            return Task.FromResult(true);
+            return _order is { } order && (_trustsLog || !order.TryFindInherited(0, out _)) && Progress is { } progress && await progress.ReportAsync();
         });
         await LeaveAsync();
+        return isLogWhole;
     }
+
+    /// <summary>Says that the pending messages of which the log notes no delivery have only been held, and come for the first time.</summary>
+    public void TrustLog() => Executor.Post(() => _trustsLog = true);
 
     /// <summary>Starts the order from the log, and returns the state with only those pending messages that are known to be delivered.</summary>
     private SubscriptionSnapshot? BeginOrder(SubscriptionSnapshot? state)
@@ -153,7 +160,7 @@ internal sealed partial class ConsumerDelivery
         }
         else if (_keys.HashOf(record) is var key && !order.IsBusy(key))
         {
-            var deliveries = isInherited ? 2 : _plan.DeliveriesOf(sequence);
+            var deliveries = !isInherited ? _plan.DeliveriesOf(sequence) : _trustsLog ? 1U : 2U;
             if (HasToWait(record, now) || !TryWrite(record, deliveries, order.WaitingCount - (isInherited ? 1U : 0), now, ref bytes))
             {
                 return false;

@@ -156,8 +156,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     /// </summary>
     private long LooksForRoomAt => HasIndex && !_plan.HasRoom && _receivers.Count > 0 ? _lastUse + TidyPause : Never;
 
-    /// <summary>When the consumer ends unless a client uses it before. A pause does not count.</summary>
+    /// <summary>When the consumer ends unless a client uses it before. It outlasts a pause, and letters whose originals would go with it.</summary>
     private long AbandonedAt => _receivers.Count == 0 && Settings.InactiveThreshold > TimeSpan.Zero && _pausedUntil == 0
+        && !(HasDeadLetters && Channel.Stream?.Retention == StreamRetention.Interest && Unstored.Any())
         ? Math.Max(_lastUse, _busyUntil) + Settings.InactiveThreshold.Ticks
         : Never;
 
@@ -759,7 +760,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             && reader.TryRead(sequence, out record) && (record.Headers.IsEmpty || !IsWithheld(record));
     }
 
-    private bool IsWithheld(in Record record) => Channel.HasExpired(record.Headers, record.Timestamp)
+    private bool IsWithheld(in Record record) => Channel.HasExpired(record.Headers, record.Timestamp) || MessageSchedule.IsDelayed(record)
         || (DeadLetterHeaders.IsResent(record) && Encoding.UTF8.GetString(record.ReplyTo) != Settings.Name);
 
     /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver, or if the pace holds it back.</summary>

@@ -52,6 +52,10 @@ internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDe
         return _sentBytes > 0 || _isRefused;
     }
 
+    /// <summary>Whether a message is not for subscribers: one that waits for its time, or a letter that was sent again for a consumer.</summary>
+    public static bool IsWithheld(in Record record) => !record.Headers.IsEmpty
+        && (MessageSchedule.IsDelayed(record) || DeadLetterHeaders.IsResent(record) || DeadLetterHeaders.IsResentJob(record));
+
     /// <summary>Writes the next message, and those that follow it in the same batch.</summary>
     private void WriteFrom(in RecordBatch batch, IOutgoing outgoing, ulong sequence, uint redeliveryCount)
     {
@@ -62,7 +66,7 @@ internal sealed class DeliverySender(IBatchReader reader, Func<ulong, bool> isDe
                 continue;
             }
 
-            if (record.IsSkipped || isDeleted(sequence) || MessageSchedule.IsDelayed(record) || DeadLetterHeaders.IsResent(record))
+            if (record.IsSkipped || isDeleted(sequence) || IsWithheld(record))
             {
                 outgoing.Drop();
             }

@@ -1,9 +1,11 @@
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Streams;
 using Bayou.Records;
 
 namespace Bayou.Grains.Leaders;
@@ -57,7 +59,8 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
         var member = NewMember(request, found.Existing is null ? number + 1 : found.NextNumber);
         if (found.Existing is null)
         {
-            await channel.ProposeSubscriptionAsync(NewSubscription(request, number, member, found.StartAfter));
+            var after = request.StartPosition == StartPosition.LastReceived ? await StepOverWithheldAsync(found.StartAfter) : found.StartAfter;
+            await channel.ProposeSubscriptionAsync(NewSubscription(request, number, member, after));
         }
         else
         {
@@ -217,6 +220,24 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
             StartPosition.TimeDeltaStart when request.StartTimeDelta > TimeSpan.Zero => StartAfterTime(machine, request.StartTimeDelta),
             _ => last,
         };
+    }
+
+    /// <summary>Moves a start from before the newest message to before the newest one that a subscriber gets. It reads, so not on the worker.</summary>
+    private async Task<ulong> StepOverWithheldAsync(ulong after)
+    {
+        if (channel.Stream is null)
+        {
+            return after;
+        }
+
+        using var reader = new RecordReader(channel.OpenReader());
+        while (reader.TryRead(after + 1, out var record) && DeliverySender.IsWithheld(record)
+            && await channel.QueryAsync(machine => machine.FindNewest(after)) is > 0 and var earlier)
+        {
+            after = earlier - 1;
+        }
+
+        return after;
     }
 
     private ulong StartAfterTime(ChannelStateMachine machine, TimeSpan delta)

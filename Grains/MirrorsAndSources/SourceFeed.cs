@@ -29,7 +29,7 @@ internal sealed class SourceFeed(ChannelReplica channel, StreamSettings stream, 
     protected override StoredMessage Convert(StoredMessage message)
     {
         var copy = Reader.Transform(message);
-        copy = _transform?.TryApply(copy.EncodeSubject(), out var subject) == true ? copy.WithSubject(subject) : copy;
+        copy = UpstreamReader.TryTransform(_transform, copy) ?? copy;
         return copy with { Headers = SourceHeader.Write(message.Headers, Reader.Origin, message.Sequence, message.Subject) };
     }
 

@@ -2,6 +2,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Shared.Transforms;
 using Bayou.Records;
 
@@ -50,14 +51,21 @@ internal sealed class UpstreamReader(
         return excerpt;
     }
 
+    /// <summary>Null if the transform does not apply. A delayed message keeps its subject, by which consumers know that only its copy is for them.</summary>
+    public static StoredMessage? TryTransform(SubjectTransform? transform, StoredMessage message) =>
+        transform is not null && message.EncodeSubject() is var subject && !MessageSchedule.IsDelayed(subject, message.Headers)
+        && transform.TryApply(subject, out var transformed)
+            ? message.WithSubject(transformed)
+            : null;
+
     /// <summary>A message under the subject that the origin's transforms give it.</summary>
     public StoredMessage Transform(StoredMessage message)
     {
         foreach (var transform in _transforms)
         {
-            if (transform.TryApply(message.EncodeSubject(), out var transformed))
+            if (TryTransform(transform, message) is { } transformed)
             {
-                return message.WithSubject(transformed);
+                return transformed;
             }
         }
 

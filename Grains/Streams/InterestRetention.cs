@@ -81,6 +81,9 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
     }
 
+    /// <summary>The filters of the volatile consumers that run here. Most are in no log, and each needs all its messages for as long as it lives.</summary>
+    public IEnumerable<string[]> VolatileFilters { private get; init; } = [];
+
     private bool IsLateApplied => _late.TryPeek(out var late) && late.Sequences.Last <= machine.LastSequence;
 
     private PatternTree<InterestedReader> Needs => _needs ??= CollectNeeds();
@@ -244,8 +247,8 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
     private bool TryRemove(ulong sequence)
     {
-        // Subscribers pass over a delayed message, which looks like an ack. It goes when its time has come.
-        if (!_reader.TryRead(sequence, out var record) || MessageSchedule.IsDelayed(record))
+        // Subscribers pass over a delayed message, which looks like an ack. It goes when its time has come, which in a copy it never does.
+        if (!_reader.TryRead(sequence, out var record) || (stream.Settings.AllowsSchedules && MessageSchedule.IsDelayed(record)))
         {
             return false;
         }
@@ -265,7 +268,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
                 return false;
             }
 
-            isDone |= sequence > need.PassedTo;
+            isDone |= need.WasSent(sequence);
         }
 
         return isDone && !IsOwed(sequence) && stream.Remove(subject, sequence);
@@ -358,7 +361,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
         var done = new RangeSet();
         var isAll = isRemoved && isOfInterest;
-        done.Add(new SequenceRange(need.PassedTo + 1, isAll ? machine.LastSequence : consumer.LastSent));
+        done.Add(new SequenceRange(Math.Max(need.PassedTo, need.NewestUntil) + 1, isAll ? machine.LastSequence : consumer.LastSent));
         foreach (var range in consumer.Pending.Ranges)
         {
             if (isAll)
@@ -416,7 +419,8 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
             _consumers[consumer.Number] = known.GetValueOrDefault(consumer.Number) ?? NeedOf(consumer);
         }
 
-        foreach (var need in _consumers.Values.Concat(_copiers.Values))
+        var others = VolatileFilters.Select(static filters => new InterestedReader(FilterOf(filters), subscription: null));
+        foreach (var need in _consumers.Values.Concat(_copiers.Values).Concat(others))
         {
             Add(needs, need);
         }
@@ -437,14 +441,26 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     /// Whatever a consumer acknowledges from now on counts, even if a reset has not lowered its mark yet. Subscribers of NATS Streaming, which may share the
     /// stream, get every message, and a checkpoint does not say where they began. In doubt a message stays.
     /// </summary>
-    private static InterestedReader NeedOf(SubscriptionState consumer) => new(FilterOf(consumer.Consumer?.Filters ?? []), consumer)
+    private InterestedReader NeedOf(SubscriptionState consumer)
     {
-        PassedTo = Math.Min(consumer.LastSent, consumer.Consumer?.PassedTo ?? consumer.SeenAfter),
-    };
+        var need = new InterestedReader(FilterOf(consumer.Consumer?.Filters ?? []), consumer)
+        {
+            PassedTo = Math.Min(consumer.LastSent, consumer.Consumer?.PassedTo ?? consumer.SeenAfter),
+        };
+        for (var subjects = stream.Subjects.Subjects(need.Filter); consumer.FirstUnacknowledged <= need.NewestUntil && subjects.MoveNext();)
+        {
+            if (subjects.NewestSequence <= need.NewestUntil && need.Includes(subjects.NewestSequence))
+            {
+                need.Newest.Add(subjects.NewestSequence);
+            }
+        }
+
+        return need;
+    }
 
     private static SubjectFilter FilterOf(IReadOnlyList<string> filters) => SubjectFilter.Of(filters) ?? SubjectFilter.All;
 
-    /// <summary>A reader of the stream: a consumer, a subscription of NATS Streaming or, without a subscription, a copying stream.</summary>
+    /// <summary>A reader of the stream: a consumer, a subscription of NATS Streaming or, without a subscription, a copy or a volatile consumer.</summary>
     private sealed class InterestedReader(SubjectFilter filter, SubscriptionState? subscription)
     {
         public SubjectFilter Filter => filter;
@@ -463,6 +479,15 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         /// </summary>
         public bool MayOweBesideFilter => subscription is { Consumer: { OrderBy.Length: > 0 } or { DeadLetters.Length: > 0 } }
             && subscription.FirstUnacknowledged <= PassedTo;
+
+        /// <summary>Up to here a consumer gets only the last message of each subject, and passes over the others.</summary>
+        public ulong NewestUntil => subscription?.Consumer?.NewestUntil ?? 0;
+
+        /// <summary>Those last messages, as far as this leader has found them unfinished.</summary>
+        public HashSet<ulong> Newest { get; } = [];
+
+        /// <summary>Whether the reader has got a message that it no longer needs, and has not just passed over it.</summary>
+        public bool WasSent(ulong sequence) => sequence > PassedTo && (sequence > NewestUntil || Newest.Contains(sequence));
 
         /// <summary>Whether the reader still needs the message at a sequence.</summary>
         public bool Includes(ulong sequence) => subscription is null

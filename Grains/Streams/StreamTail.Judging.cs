@@ -140,6 +140,12 @@ internal sealed partial class StreamTail
             return new(place, PublishRefusal.Other, Detail: "message size exceeds maximum allowed");
         }
 
+        if (Settings.Retention == StreamRetention.Interest && IsLetterOfChannel(record) && !IsWanted(SubjectOf(record)))
+        {
+            // The original ends once its letter has a sequence.
+            return new(place, PublishRefusal.Other, Detail: "it has interest retention, and no subscriber or consumer wants the letter");
+        }
+
         if (_repeated?.Contains(record, now) == true)
         {
             return new(place, PublishRefusal.Duplicate);
@@ -192,8 +198,9 @@ internal sealed partial class StreamTail
     /// </summary>
     private bool IsOversizedStreamingPublish(in Record record) =>
         record.Payload.Length - (record.IsEncrypted ? PayloadCipher.OverheadBytes : 0) > Settings.MaxMessageBytes
-        && (record.Subject.IsEmpty || MessageSchedule.IsDelayed(record))
-        && !(record.Headers.IsEmpty && ReservedHeaders.IsDeadLetter(record.ReplyTo));
+        && (record.Subject.IsEmpty || MessageSchedule.IsDelayed(record)) && !IsLetterOfChannel(record);
+
+    private static bool IsLetterOfChannel(in Record record) => record.Headers.IsEmpty && ReservedHeaders.IsDeadLetter(record.ReplyTo);
 
     /// <summary>Judges whether a message fits the limits. A message that replaces one of its subject needs no room, unless it is larger.</summary>
     private PublishVerdict? JudgeRoom(in Record record, ulong count, ulong size, uint bytes, int place)

@@ -10,6 +10,19 @@ namespace Bayou.ProcessTests.Administration;
 [Trait("Stage", "extended")]
 public sealed class ChannelInterestTests : ChannelTests
 {
+    protected override string Configuration => """bayou { channels { "jobs": { max_deliveries: 1, dead_letters: "dead" } } }""";
+
+    [Fact]
+    public async Task Dead_letter_waits_until_its_channel_has_a_subscriber()
+    {
+        await Nats.AskJetStreamAsync("STREAM.CREATE.dead", """{"name":"dead","retention":"interest","metadata":{"bayou.stan":"on"}}""");
+        var client = await StanClient.ConnectAsync(Nats, "reader");
+        await client.SubscribeAsync("jobs", static request => request.AckWaitInSecs = 1);
+        await client.PublishAsync("jobs", "fails");
+        Assert.Contains("wants the letter", await Server.WaitForLogAsync("subscription client=reader"), StringComparison.Ordinal);
+        Assert.Equal("fails", (await (await client.SubscribeAsync("dead")).NextAsync()).Data.ToStringUtf8());
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public async Task Interest_removes_what_a_subscriber_has_acknowledged_and_not_what_it_skips(bool isMoved)
     {

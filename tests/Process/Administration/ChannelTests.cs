@@ -21,9 +21,12 @@ public abstract class ChannelTests : IAsyncLifetime
 
     private protected NatsConnection Nats => Streams.Connection;
 
+    protected virtual string Configuration => "";
+
     public async ValueTask InitializeAsync()
     {
-        Server = await ServerProcess.StartAsync(new ServerLaunch { Directory = Folder.File("data"), Flags = ["-js"] });
+        await File.WriteAllTextAsync(Folder.File("server.conf"), Configuration);
+        Server = await ServerProcess.StartAsync(new ServerLaunch { Directory = Folder.File("data"), Flags = ["-js", "-c", Folder.File("server.conf")] });
         Streams = await StreamClient.ConnectAsync(Server);
     }
 
@@ -33,6 +36,16 @@ public abstract class ChannelTests : IAsyncLifetime
         await Server.DisposeAsync();
         Folder.Dispose();
         GC.SuppressFinalize(this);
+    }
+
+    private protected async Task RestartAsync(string configuration)
+    {
+        await Streams.DisposeAsync();
+        await Server.StopAsync();
+        await Server.DisposeAsync();
+        await File.WriteAllTextAsync(Folder.File("server.conf"), configuration);
+        Server = await Server.StartAgainAsync();
+        Streams = await StreamClient.ConnectAsync(Server);
     }
 
     private protected async Task DeleteAsync(string channel, int sequence)

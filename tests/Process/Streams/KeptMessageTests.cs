@@ -32,6 +32,36 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
     }
 
     [Fact]
+    public async Task MessagesBeforeTheLastOfTheirSubject_StayInAnInterestStream()
+    {
+        await using var client = await FillAsync("", "a", "b", "b", "b");
+        await client.Connection.AskJetStreamAsync(
+            $"STREAM.UPDATE.{_origin}", $$"""{"name":"{{_origin}}","subjects":["{{_origin}}.>"],"retention":"interest"}""");
+        await client.PutConsumerAsync(_origin, $"\"deliver_policy\":\"last_per_subject\",\"filter_subject\":\"{_origin}.*\",");
+        await client.Connection.RequestAsync((await client.PullAsync(_origin)).ReplyTo, "+ACK"u8);
+        await client.Connection.RequestAsync((await client.PullAsync(_origin)).ReplyTo, "+ACK"u8);
+        await client.ExpectAsync(_origin, "b b");
+        await client.Connection.AskJetStreamAsync($"CONSUMER.DELETE.{_origin}.c");
+        await client.ExpectAsync(_origin, "b b");
+    }
+
+    /// <summary>Such a consumer is in no log.</summary>
+    [Fact]
+    public async Task OrderedConsumer_KeepsItsMessages_WhenItsStreamGetsInterestRetention()
+    {
+        await using var client = await FillAsync("");
+        await client.Connection.AskJetStreamAsync(
+            $"CONSUMER.CREATE.{_origin}.c",
+            $$"""{"stream_name":"{{_origin}}","config":{"name":"c","ack_policy":"none","mem_storage":true,"inactive_threshold":600000000000} }""");
+        await client.Connection.AskJetStreamAsync(
+            $"STREAM.UPDATE.{_origin}", $$"""{"name":"{{_origin}}","subjects":["{{_origin}}.>"],"retention":"interest"}""");
+        await PublishAsync(client, "wanted");
+        await client.Connection.AskJetStreamAsync($"CONSUMER.DELETE.{_origin}.c");
+        await PublishAsync(client, "unwanted");
+        Assert.Equal("wanted", Assert.Single(await client.ReadAsync(_origin)).Payload);
+    }
+
+    [Fact]
     public async Task MessagesUnderWayToTheLastConsumerOfAnInterestStream_GoWithIt()
     {
         await using var client = await FillAsync("\"retention\":\"interest\",");

@@ -142,7 +142,7 @@ public sealed class ConsumerDeliveryTests
         await fixture.PublishAsync("s.1", "s.2", "s.1", "s.2");
         await fixture.CreateAsync(Puller with { Start = ConsumerStart.LastPerSubject, Filters = ["s.>"] });
         await fixture.PublishAsync("s.1");
-        fixture.Lead();
+        await fixture.LeadAsync();
         var consumer = (await fixture.Consumers.FindAsync(Puller.Name))!;
         Assert.Equal(3UL, (await consumer.InspectAsync()).PendingCount);
         await consumer.PullAsync(Order("inbox", batch: 3));
@@ -189,7 +189,7 @@ public sealed class ConsumerDeliveryTests
         await fixture.AssertMessagesAsync(1, 3);
 
         // The next leader knows of it, and says nothing.
-        fixture.Lead();
+        await fixture.LeadAsync();
         consumer = (await fixture.Consumers.FindAsync(Puller.Name))!;
         consumer.Resume();
         Assert.Equal((0, 1), await CountAsync(consumer));
@@ -259,7 +259,7 @@ public sealed class ConsumerDeliveryTests
         await consumer.PullAsync(Order("inbox", batch: 1));
         await fixture.Inboxes["inbox"].ReceiveAsync(2);
         await fixture.Consumers.LeaveAsync();
-        fixture.Lead();
+        await fixture.LeadAsync();
         Assert.Equal(2UL, (await (await fixture.Consumers.FindAsync(Puller.Name))!.InspectAsync()).DeliveryCount);
     }
 
@@ -286,7 +286,7 @@ public sealed class ConsumerDeliveryTests
         await consumer.PullAsync(Order("inbox", batch: 3));
         await fixture.Inboxes["inbox"].ReceiveAsync(3);
         await consumer.AcknowledgeAsync([new ConsumerAck(1), new ConsumerAck(2)], isConfirmed: true);
-        fixture.Lead();
+        await fixture.LeadAsync();
         Assert.Equal(2UL, (await (await fixture.Consumers.FindAsync(Puller.Name))!.InspectAsync()).AckFloorCount);
     }
 
@@ -333,7 +333,7 @@ public sealed class ConsumerDeliveryTests
         await fixture.Inboxes[reader.Address].ReceiveAsync(1);
         await fixture.LogHasConsumerAsync();
         fixture.Inboxes[reader.Address].Rest = 1;
-        fixture.Lead();
+        await fixture.LeadAsync();
         await fixture.Consumers.ResumeAsync();
         Assert.Equal(10_000UL, (await fixture.Inboxes[reader.Address].ReceiveAsync(2))[1].Sequence);
     }
@@ -348,7 +348,7 @@ public sealed class ConsumerDeliveryTests
         await fixture.CreateAsync(reader);
         await fixture.LogHasConsumerAsync();
         await fixture.Consumers.PutAsync(reader with { Filters = ["s.2"], Config = [1] }, ConsumerIntent.Update);
-        fixture.Lead();
+        await fixture.LeadAsync();
         Assert.Equal(["s.2"], (await fixture.Consumers.FindAsync(reader.Name))!.Settings.Filters);
     }
 
@@ -362,7 +362,7 @@ public sealed class ConsumerDeliveryTests
         var consumer = await fixture.CreateAsync(Puller with { Address = "to.client", Heartbeat = TimeSpan.FromSeconds(1) });
         await client.ReceiveAsync(2);
         await consumer.AcknowledgeAsync([new ConsumerAck(1), new ConsumerAck(2)], isConfirmed: true);
-        fixture.Lead();
+        await fixture.LeadAsync();
         await fixture.Consumers.ResumeAsync();
         await (await fixture.Consumers.FindAsync(Puller.Name))!.InspectAsync();
         fixture.Time.Advance(TimeSpan.FromSeconds(1));
@@ -420,7 +420,7 @@ public sealed class ConsumerDeliveryTests
         Assert.Equal((4, "c", "d"), (count, page[0].Settings.Name, page[1].Settings.Name));
 
         // A new leader has none of them at work yet.
-        fixture.Lead();
+        await fixture.LeadAsync();
         var before = fixture.Inboxes.OpenCount;
         (count, page) = await fixture.Consumers.InspectAsync(offset: 1, limit: 1);
         Assert.Equal((3, "d", 1), (count, Assert.Single(page).Settings.Name, fixture.Inboxes.OpenCount - before));

@@ -73,14 +73,16 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
         Assert.Null((await fixture._host.CreateStreamAsync(stream with { MaxBytes = maxBytes })).Error);
         fixture._channel = (await fixture._host.OpenChannelAsync(new ChannelName("*S"), maxChannels: 0)).Channel!;
         await fixture._channel.QueryStreamAsync(static _ => true);
-        fixture.Lead();
+        await fixture.LeadAsync();
         return fixture;
     }
 
     /// <summary>Has another leader go on, which knows what the log does.</summary>
-    public void Lead()
+    public async Task LeadAsync()
     {
+        // The channel still leads, so a turn of a former delivery could send a message. This waits for the last of them.
         _consumers?.End();
+        await (_consumers?.CloseAsync() ?? Task.CompletedTask);
         _consumers = new ChannelConsumers(
             Channel, Inboxes, new ConsumerDeadLetters(Channel, this, _host.Registry.Streams.Find), _host.Services with { Time = Time },
             level => HasOlderServer ? Task.CompletedTask : _host.RequireLevelAsync(level), NullLogger.Instance);

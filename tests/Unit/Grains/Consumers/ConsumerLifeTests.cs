@@ -100,7 +100,7 @@ public sealed class ConsumerLifeTests
         await fixture.CreateAsync(Watcher);
         await fixture.PublishAsync("s.1", "s.2", "s.3");
         await fixture.Consumers.PutAsync(Watcher with { Config = [1] }, ConsumerIntent.Update);
-        fixture.Lead();
+        await fixture.LeadAsync();
         Assert.Equal(3UL, Assert.Single(await fixture.Consumers.InspectAsync("c")).PendingCount);
     }
 

@@ -37,7 +37,7 @@ public sealed class ConsumerResetTests
         var consumer = await fixture.CreateAsync(Filtered with { Start = ConsumerStart.LastPerSubject });
         await fixture.Inboxes["to"].ReceiveAsync(2);
         await consumer.ReportAsync();
-        fixture.Lead();
+        await fixture.LeadAsync();
 
         await fixture.Consumers.ResetAsync("c", sequence: 0);
 

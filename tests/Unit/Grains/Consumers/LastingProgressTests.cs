@@ -257,7 +257,7 @@ public sealed class LastingProgressTests
 
     private static async Task<ConsumerDelivery> LeadAsync(ConsumerFixture fixture)
     {
-        fixture.Lead();
+        await fixture.LeadAsync();
         await fixture.Consumers.ResumeAsync();
         return (await fixture.Consumers.FindAsync("c"))!;
     }

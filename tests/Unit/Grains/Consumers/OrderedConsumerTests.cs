@@ -56,6 +56,34 @@ public sealed class OrderedConsumerTests
     }
 
     [Fact]
+    public async Task HeldMessages_ComeAsFirstDeliveries_WhenTheOrderIsSwitchedOff()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.a", "s.a", "s.a", "s.b");
+        await fixture.CreateAsync(Ordered);
+        await ReceiveAsync(fixture, 1, 4);
+        await fixture.Consumers.PutAsync(Plain, ConsumerIntent.Update);
+        Assert.All(await ReceiveAsync(fixture, 1, 4, 2, 3), static arrival => Assert.Equal(1U, arrival.Deliveries));
+    }
+
+    [Fact]
+    public async Task ConsumerOfAnInterestStream_ExpiresOnlyWhenItsLettersAreStored()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.Interest);
+        var consumer = await fixture.CreateAsync(Plain with { Address = "", DeadLetters = "DEAD", InactiveThreshold = TimeSpan.FromMinutes(1) });
+        await fixture.PublishAsync("s.a");
+        await consumer.PullAsync(new PullOrder("to", Batch: 1, MaxBytes: 0, Expires: default, HasToWait: true, Heartbeat: default));
+        await ReceiveAsync(fixture, 1);
+        await consumer.AcknowledgeAsync([new(1, AckMeaning.Ended)], isConfirmed: true);
+        fixture.Time.Advance(TimeSpan.FromMinutes(5));
+        Assert.False(await consumer.IsAbandonedAsync());
+
+        var dead = await fixture.CreateDeadAsync();
+        await fixture.UntilAsync(async () => await fixture.Consumers.FindAsync("c") is null, stepMilliseconds: 1000);
+        Assert.Equal(1UL, dead.LastSequence);
+    }
+
+    [Fact]
     public async Task FullOrder_ReadsOnOnceItsMessagesArePurged()
     {
         await using var fixture = await ConsumerFixture.StartAsync();
@@ -536,7 +564,7 @@ public sealed class OrderedConsumerTests
 
     private static async Task<ConsumerDelivery> LeadAsync(ConsumerFixture fixture)
     {
-        fixture.Lead();
+        await fixture.LeadAsync();
         await fixture.Consumers.ResumeAsync();
         return (await fixture.Consumers.FindAsync("c"))!;
     }

@@ -63,7 +63,7 @@ public sealed class PolicyLetterTests
         await fixture.Inboxes["to"].ReceiveAsync(2);
         await consumer.AcknowledgeAsync([new(2)], isConfirmed: true);
 
-        fixture.Lead();
+        await fixture.LeadAsync();
         await fixture.Consumers.ResumeAsync();
         await fixture.PublishAsync("s.a");
         Assert.Equal([1UL, 2UL, 3UL], (await fixture.Inboxes["to"].ReceiveAsync(3)).Select(static arrival => arrival.Sequence));

@@ -24,7 +24,7 @@ public sealed class SplitQueueTests
         await fixture.CreateAsync(Other with { OrderBy = order });
         if (hasNewLeader)
         {
-            fixture.Lead();
+            await fixture.LeadAsync();
         }
 
         Assert.Equal((1UL, 0UL), await CountAfterAsync(fixture, 9 * Minute));
@@ -55,7 +55,7 @@ public sealed class SplitQueueTests
         Assert.Equal(1UL, (await fixture.Inboxes["other"].ReceiveAsync(1)).Single().Sequence);
         Assert.Equal((1UL, 1UL), await CountAfterAsync(fixture, 20 * Minute));
 
-        fixture.Lead();
+        await fixture.LeadAsync();
         await CountAfterAsync(fixture, Minute);
         Assert.Equal((1UL, 1UL), await CountAfterAsync(fixture, 20 * Minute));
         await fixture.AssertMessagesAsync(1);
@@ -110,7 +110,7 @@ public sealed class SplitQueueTests
         Assert.Equal(1UL, (await fixture.Inboxes["other"].ReceiveAsync(1)).Single().Sequence);
         Assert.Empty(fixture.Inboxes.GivenUp);
 
-        fixture.Lead();
+        await fixture.LeadAsync();
         Assert.Equal((1UL, 1UL), await CountAfterAsync(fixture, 11 * Minute));
         Assert.Empty(fixture.Inboxes.GivenUp);
         Assert.Equal(0, (await (await fixture.Consumers.FindAsync("c"))!.InspectAsync()).DeadLetters!.UnstoredCount);
@@ -130,7 +130,7 @@ public sealed class SplitQueueTests
         await fixture.CreateAsync(Other);
         if (when == "under a new leader")
         {
-            fixture.Lead();
+            await fixture.LeadAsync();
         }
 
         if (when != "before")
@@ -142,7 +142,7 @@ public sealed class SplitQueueTests
         Assert.Equal(1UL, (await fixture.Inboxes["other"].ReceiveAsync(1)).Single().Sequence);
         var dead = await fixture.CreateDeadAsync();
         await SettleLettersAsync(fixture);
-        fixture.Lead();
+        await fixture.LeadAsync();
         await SettleLettersAsync(fixture);
         Assert.Equal(0UL, dead.LastSequence);
         await fixture.AssertMessagesAsync(1);
@@ -203,7 +203,7 @@ public sealed class SplitQueueTests
 
         if (hasNewLeader)
         {
-            fixture.Lead();
+            await fixture.LeadAsync();
         }
 
         await fixture.Consumers.PutAsync(other with { Filters = ["s.b", "s.c"], Config = [1] }, ConsumerIntent.Update);
@@ -243,7 +243,7 @@ public sealed class SplitQueueTests
         await fixture.CreateAsync(Other);
         if (hasThirdLeader)
         {
-            fixture.Lead();
+            await fixture.LeadAsync();
         }
 
         Assert.Equal(0UL, (await CountAfterAsync(fixture, 9 * Minute)).Other);
@@ -286,7 +286,7 @@ public sealed class SplitQueueTests
         await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.b");
         await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
         await AnswerAsync(fixture, new(1));
-        fixture.Lead();
+        await fixture.LeadAsync();
         await fixture.AssertMessagesAsync();
     }
 
@@ -301,7 +301,7 @@ public sealed class SplitQueueTests
         await fixture.CreateAsync(Other);
         await CountAfterAsync(fixture, 9 * Minute);
         await AnswerAsync(fixture, new(1, AckMeaning.Progress));
-        fixture.Lead();
+        await fixture.LeadAsync();
         Assert.Equal(0UL, (await CountAfterAsync(fixture, 9 * Minute)).Other);
         Assert.Equal(1UL, (await CountAfterAsync(fixture, 2 * Minute)).Other);
         Assert.Equal(["s.a"], (await fixture.Consumers.FindAsync("c"))!.Settings.Filters);
@@ -323,7 +323,7 @@ public sealed class SplitQueueTests
         await AnswerAsync(fixture, new(1, AckMeaning.Progress));
 
         Assert.Same(record, await fixture.Channel.QueryAsync(static machine => machine.FindConsumer("c")!.Consumer));
-        fixture.Lead();
+        await fixture.LeadAsync();
         Assert.Equal(0UL, (await CountAfterAsync(fixture, 9 * Minute)).Other);
     }
 
@@ -334,7 +334,7 @@ public sealed class SplitQueueTests
         await using var fixture = await LoseLeaderAfterOneJobAsync(whole, "s.b");
         await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
         fixture.Time.Advance(11 * Minute);
-        fixture.Lead();
+        await fixture.LeadAsync();
         await fixture.CreateAsync(Other);
         Assert.Equal(1UL, (await CountAfterAsync(fixture, Minute)).Other);
     }
@@ -367,7 +367,7 @@ public sealed class SplitQueueTests
         await fixture.Consumers.PutAsync(whole with { Filters = ["s.a"], Config = [1] }, ConsumerIntent.Update);
         if (hasThirdLeader)
         {
-            fixture.Lead();
+            await fixture.LeadAsync();
         }
 
         Assert.Equal(0, (await (await fixture.Consumers.FindAsync("c"))!.InspectAsync()).AckPendingCount);
@@ -387,7 +387,7 @@ public sealed class SplitQueueTests
         await fixture.PublishAsync(subjects);
         await (await fixture.CreateAsync(whole)).PullAsync(Pull("first", batch: 1));
         await fixture.Inboxes["first"].ReceiveAsync(1);
-        fixture.Lead();
+        await fixture.LeadAsync();
         Assert.Equal(0UL, await fixture.Channel.QueryAsync(static machine => machine.FindConsumer("c")!.LastSent));
         return fixture;
     }
