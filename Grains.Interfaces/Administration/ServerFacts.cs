@@ -24,6 +24,9 @@ public sealed record ServerTrouble([property: Id(0)] string Problem, [property: 
 {
     /// <summary>The stream whose page shows more; null for none.</summary>
     [Id(3)] public string? Stream { get; init; }
+
+    /// <summary>The page of the dashboard that shows more, if no stream does; null for none.</summary>
+    [Id(4)] public string? Page { get; init; }
 }
 
 /// <summary>Finds the troubles of the server in this process, without a call to another.</summary>

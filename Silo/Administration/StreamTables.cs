@@ -47,7 +47,9 @@ internal static class StreamTables
         table.Add("Newest", state.GetProperty("last_seq").GetUInt64() > 0 ? Text(state, "last_ts") : "-");
         table.Add("Per second", rates.GetArrayLength() > 0 ? rates[rates.GetArrayLength() - 1].ToString() : "- (measured where the server has a dashboard)");
         table.Add("Consumers", Text(state, "consumer_count"));
-        table.Add("Leader", Text(cluster, "leader"));
+
+        // JetStream calls a single server by its name for clients, and the other commands by that of its store.
+        table.Add("Leader", cluster.TryGetProperty("name", out _) ? Text(cluster, "leader") : "this server");
         foreach (var replica in cluster.TryGetProperty("replicas", out var replicas) ? replicas.EnumerateArray() : [])
         {
             table.Add("Replica", $"{Text(replica, "name")}, {(replica.GetProperty("current").GetBoolean() ? "current" : "not current")}");

@@ -22,9 +22,9 @@ internal static class HeaderOption
         foreach (var text in argument.Tokens.Select(static token => token.Value))
         {
             if (text.Split(':', 2) is not [{ Length: > 0 } name, var value] || name.AsSpan().ContainsAnyExceptInRange('!', '~')
-                || value.AsSpan().ContainsAnyExceptInRange(' ', '~'))
+                || value.Any(char.IsControl))
             {
-                argument.AddError($"\"{PayloadText.Escape(text)}\" is no header with a value in ASCII, such as Nats-Msg-Id:42.");
+                argument.AddError($"\"{PayloadText.Escape(text)}\" is no header such as Nats-Msg-Id:42, with a name in ASCII and a value on one line.");
                 return null;
             }
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;
@@ -82,6 +83,7 @@ internal sealed class NatsLogin
             InboxPrefix = NatsContext.Given(context.InboxPrefix) ?? NatsOpts.Default.InboxPrefix,
             ConnectTimeout = timeout ?? ConnectTimeout,
             RequestTimeout = timeout ?? NatsOpts.Default.RequestTimeout,
+            HeaderEncoding = Encoding.UTF8,
             ReconnectWaitMin = ReconnectWait,
         };
     }

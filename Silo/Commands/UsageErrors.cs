@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using Bayou.Hosting.Configuration.Language;
+using Bayou.Silo.Administration;
 
 namespace Bayou.Silo.Commands;
 
@@ -19,7 +20,9 @@ internal static class UsageErrors
         var lacksCommand = parsed.CommandResult.Command.Subcommands.Count > 0 && parsed.UnmatchedTokens is [[not '-', ..], ..];
         if (stray is not null && !lacksCommand)
         {
-            var meant = Spelling.Nearest(stray.Value, OptionsOf(parsed.CommandResult.Command).Select(static option => option.Name));
+            // The nats command skips its question with --force.
+            var names = OptionsOf(parsed.CommandResult.Command).Select(static option => option.Name).ToList();
+            var meant = stray.Value is "-f" or "--force" && names.Contains("--yes") ? "--yes" : Spelling.Nearest(stray.Value, names);
             var hint = meant is null ? $". If it is a name or a message, end the line with: -- {stray.Value}" : Spelling.Hint(meant);
             errors.WriteLine($"There is no option '{stray.Value}'{hint}");
             return true;
@@ -46,6 +49,7 @@ internal static class UsageErrors
             {
                 (KeyValueCommand.Name, "edit" or "update") => " A bucket's settings are those of its stream: bayou stream edit KV_NAME",
                 (ObjectCommand.Name, "edit" or "update") => " A store's settings are those of its stream: bayou stream edit OBJ_NAME",
+                (StreamCommand.Name, "delete-message" or "rmm") => " One message goes with: bayou channel delete-message '*STREAM' SEQUENCE",
                 _ => "",
             };
             errors.WriteLine($"'{command.Name}' has no command '{word}'{hint}");

@@ -10,3 +10,7 @@ scrape_configs:
     metrics_path: /metrics/consumers
     static_configs:
       - targets: [ "silo-0:8222", "silo-1:8222", "silo-2:8222" ]
+  - job_name: bayou-jetstream
+    metrics_path: /metrics/jetstream
+    static_configs:
+      - targets: [ "silo-0:8222" ] # One server answers for the whole cluster.

@@ -22,10 +22,12 @@ internal sealed class ServerTroubles(IServiceProvider services) : IServerTrouble
             .. (services.GetService<HubConnections>()?.Disconnected ?? []).Select(static absent => new ServerTrouble(
                 $"the hub {absent.Remote} is not connected: {absent.Reason.Replace($"{absent.Remote}: ", "", StringComparison.Ordinal)}",
                 "check that the hub runs, and the address and login of the remote",
-                absent.Remote.Forward is null ? null : HubConnections.JobOf(absent.Remote).Stream)),
+                absent.Remote.Forward is null ? null : HubConnections.JobOf(absent.Remote).Stream)
+            { Page = "leaves" }),
             .. (services.GetService<SuperClusterMesh>()?.Clusters ?? []).Where(static cluster => !cluster.IsInReach).Select(static cluster => new ServerTrouble(
                 $"region {cluster.Name} is out of reach{(cluster.Problem is null ? "" : $": {cluster.Problem}")}",
-                "check that its servers run, and that the port of their \"gateway\" block can be reached")),
+                "check that its servers run, and that the port of their \"gateway\" block can be reached")
+            { Page = "regions" }),
             .. jobs.Take(MaxJobs).Select(Of),
         ];
         if (jobs.Count > MaxJobs)

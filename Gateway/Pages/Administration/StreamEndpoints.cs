@@ -69,11 +69,11 @@ internal sealed class StreamEndpoints(
         var name = request.Stream;
 
         // JetStream reads a bound of 0 as none, and would remove everything.
-        var held = request.Before is 0 or 1 ? 0 : (long)(await jetStream.RequestAsync("STREAM.INFO", name))["state"]!["messages"]!;
+        var held = request.Before is 0 or 1 ? 0 : await CountAsync(name, request.DryRun ? request.Subject : null);
         var body = new JsonObject { ["filter"] = request.Subject, ["seq"] = request.Before, ["keep"] = request.Keep };
         var count = request.DryRun || held == 0 ? held : (long)(await jetStream.RequestAsync("STREAM.PURGE", name, body: body))["purged"]!;
         var isBound = request.DryRun && request is not { Subject: null, Before: null, Keep: null };
-        var lost = (isBound ? "up to " : "") + ConfigChanges.Count(count, "message");
+        var lost = (isBound ? "up to " : "") + ConfigChanges.Count(count, "message") + (request.Subject is null ? "" : $" on {request.Subject}");
         return count == 0
             ? new AdminResult { Outcome = AdminOutcome.Unchanged, Message = $"Stream {name} holds no such messages." }
             : ConfigChanges.Done($"{(request.DryRun ? $"This would remove {lost} of stream {name}" : $"Stream {name} loses {lost}")}. Its consumers stay.");
@@ -103,6 +103,14 @@ internal sealed class StreamEndpoints(
 
         var (held, consumers) = (ConfigChanges.Count((long)state["messages"]!, "message"), ConfigChanges.Count((long)state["consumer_count"]!, "consumer"));
         return ConfigChanges.Done($"{effect}, with {held} and {consumers}.") with { Warnings = dependents };
+    }
+
+    /// <summary>The messages of some subjects; those of all subjects for null, or if more match than one answer lists.</summary>
+    private async Task<long> CountAsync(string stream, string? subject)
+    {
+        var info = await jetStream.RequestAsync("STREAM.INFO", stream, body: subject is null ? null : new JsonObject { ["subjects_filter"] = subject });
+        var listed = info["state"]!["subjects"]?.AsObject() ?? [];
+        return subject is null || (int?)info["total"] > listed.Count ? (long)info["state"]!["messages"]! : listed.Sum(static one => (long)one.Value!);
     }
 
     /// <summary>Warnings about the consumers and streams that cannot go on without a stream.</summary>

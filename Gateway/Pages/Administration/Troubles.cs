@@ -50,9 +50,12 @@ internal static class Troubles
                     [_, .., null] => $"{names[0]}{More(names.Count - 1)}, and the metadata,",
                     _ => names[0] + More(names.Count),
                 };
+                var servers = cluster.Groups.Where(has).SelectMany(static group => group.Replicas).Where(static replica => replica.State != ReplicaState.Ok)
+                    .Select(static replica => replica.NodeId).Distinct(StringComparer.Ordinal).Order(StringComparer.Ordinal).ToList();
                 yield return new(
-                    $"{which} {(names.Count > 1 ? "have" : "has")} {what}",
-                    $"{advice}; see \"bayou cluster groups --state {state}\"");
+                    $"{which} {(names.Count > 1 ? "have" : "has")} {what}{(servers is [] ? "" : $"; look at {string.Join(", ", servers)}")}",
+                    $"{advice}; see \"bayou cluster groups --state {state}\"")
+                { Page = ["servers"] };
             }
         }
 
@@ -83,7 +86,7 @@ internal static class Troubles
         select new Trouble(same.Key.Problem + outbox, same.Key.Advice)
         {
             Servers = servers,
-            Page = same.Key.Stream is { } stream ? ["streams", stream] : null,
+            Page = same.Key.Stream is { } stream ? ["streams", stream] : same.Key.Page is { } page ? [page] : null,
         };
 
     public static IEnumerable<Trouble> OfRegions(IEnumerable<StreamHome> homes) =>
@@ -106,7 +109,7 @@ internal static class Troubles
         if (Find(static reader => reader is { IsConsumer: true, IsStalled: true, IsStuck: false }) is [var stalled, ..] allStalled)
         {
             var stuckCount = Find(static reader => reader is { IsConsumer: true, IsStalled: true, IsStuck: true }).Count;
-            var state = $"{(allStalled.Count > 1 ? "are" : "is")} stalled{(stuckCount > 0 ? $", beside {stuckCount} with an entry above" : "")}";
+            var state = $"{(allStalled.Count > 1 ? "are" : "is")} stalled{(stuckCount > 0 ? $"; so {ListedAbove(stuckCount)}" : "")}";
             var trouble = OfConsumer(
                 $"consumer {stalled.Name} of {stalled.Stream}{More(allStalled.Count)} {state}", stalled, "show",
                 static source => $"start or repair the workers; {source} has the reason");
@@ -120,6 +123,8 @@ internal static class Troubles
                 "start or repair the clients; see \"bayou channel subscriptions\"")
             { Page = ["subscriptions"] };
         }
+
+        static string ListedAbove(int count) => count > 1 ? $"are {count} that are listed above" : "is one that is listed above";
 
         List<ConsumerOverview> Find(Func<ReaderCount, bool> matches) =>
         [
@@ -139,7 +144,8 @@ internal static class Troubles
             var others = all.Count > 1 ? $"; {ConfigChanges.Count(all.Count, "consumer")} have such messages" : "";
             yield return new(
                 $"stream {stream.Stream} keeps {ConfigChanges.Count((long)consumer.Abandoned, "message")} that consumer {consumer.Name} has given up{others}",
-                "name a stream as bayou.dead_letters in the consumer's settings (--dead-letters) and resend the letters, or remove those messages")
+                "name a stream as bayou.dead_letters in the consumer's settings (--dead-letters) and resend the letters, or remove each message with "
+                    + $"\"bayou channel delete-message '{stream.Channel}' SEQUENCE\"")
             { Page = ["consumers", stream.Stream, consumer.Name] };
         }
     }

@@ -25,6 +25,16 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
     }
 
     [Fact]
+    public async Task Header_may_have_any_letters()
+    {
+        var subject = UniqueName.Next("greetings");
+        using var listener = await ListenAsync("sub", subject, "--count", "1");
+        await RunAsync("pub", subject, "hello", "-H", "City:Zürich");
+        var shown = await listener.StandardOutput.ReadToEndAsync(Cancellation).WaitAsync(Timeouts.Long, Cancellation);
+        Assert.Contains("City: Zürich", shown, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Stored_messages_are_shown_from_where_it_is_wanted()
     {
         var channel = UniqueName.Next("orders");

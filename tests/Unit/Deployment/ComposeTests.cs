@@ -52,7 +52,7 @@ public sealed class ComposeTests
     public void Prometheus_AsksEveryServerWhereItAnswers()
     {
         var jobs = Assert.Single(YamlFile.ReadAll(SourceTree.Read("deploy/compose/prometheus.yml")))["scrape_configs"].Items.ToList();
-        Assert.Equal([TelemetryServices.PagePath, BacklogPage.Path], jobs.Select(static job => job["metrics_path"].Text));
+        Assert.Equal([TelemetryServices.PagePath, BacklogPage.Path, "/metrics/jetstream"], jobs.Select(static job => job["metrics_path"].Text));
         var targets = jobs[0]["static_configs"].Items.SelectMany(static group => group["targets"].Texts);
         Assert.Equal(
             Servers.Select(static row => $"{row.Data}:{OptionsOf(Compose["services"][row.Data]).Gateway.MonitoringPort}").Order(StringComparer.Ordinal),

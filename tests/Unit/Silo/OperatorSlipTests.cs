@@ -35,6 +35,27 @@ public sealed class OperatorSlipTests(OperatorSlipTests.Site site) : IClassFixtu
     }
 
     [Fact]
+    public async Task PurgeOfASubject_NamesIt_AndCountsItsMessages()
+    {
+        await RunAsync("stream add APP/PARTS --subjects parts.*");
+        foreach (var subject in (string[])["parts.1", "parts.2", "parts.2"])
+        {
+            await site.Client.RequestAsync(subject, []);
+        }
+
+        Assert.Contains("up to 1 message on parts.1 of", await RunAsync("stream purge APP/PARTS --subject parts.1 --dry-run"), StringComparison.Ordinal);
+        Assert.Contains("no such messages", await RunAsync("stream purge APP/PARTS --subject parts.3 --dry-run"), StringComparison.Ordinal);
+        Assert.Matches("Leader +this server", await RunAsync("stream show APP/PARTS"));
+    }
+
+    [Theory]
+    [InlineData("stream delete ORDERS -f", "--yes")]
+    [InlineData("consumer delete ORDERS packer --force", "--yes")]
+    [InlineData("stream rmm ORDERS 1", "bayou channel delete-message")]
+    public async Task HabitFromTheNatsCommand_GetsWhatToTypeInstead(string command, string hint) =>
+        Assert.Contains(hint, await RunAsync(command, exitCode: 2), StringComparison.Ordinal);
+
+    [Fact]
     public async Task StreamThatDiscardsNew_LosesMessagesOnlyWhenThatEnds()
     {
         await FillAsync("STRICT");

@@ -13,6 +13,12 @@ spec:
   podMetricsEndpoints:
     - { port: monitor, path: /metrics, relabelings: [ { targetLabel: job, replacement: bayou } ] }
     - { port: monitor, path: /metrics/consumers, relabelings: [ { targetLabel: job, replacement: bayou-consumers } ] }
+    # One server answers for the whole cluster.
+    - port: monitor
+      path: /metrics/jetstream
+      relabelings:
+        - { action: keep, sourceLabels: [ __meta_kubernetes_pod_name ], regex: ".*-0" }
+        - { targetLabel: job, replacement: bayou-jetstream }
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

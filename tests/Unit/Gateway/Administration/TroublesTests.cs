@@ -52,6 +52,15 @@ public sealed class TroublesTests
     }
 
     [Fact]
+    public void TooFewReplicas_NameTheServerThatLacks_AndLeadToItsPage()
+    {
+        ReplicaSummary[] replicas = [new() { NodeId = "a", State = ReplicaState.Ok }, new() { NodeId = "c", State = ReplicaState.Learning }];
+        var cluster = Three with { Groups = [new() { Group = 1, Channel = "*S", Stream = "S", Quorum = true, UnderReplicated = true, Replicas = replicas }] };
+        var trouble = Assert.Single(Troubles.OfCluster(cluster, new Census([], [])));
+        Assert.Equal(("S has too few replicas; look at c", "servers"), (trouble.Problem, Assert.Single(trouble.Page!)));
+    }
+
+    [Fact]
     public void Metadata_AreNotCountedAsAStream()
     {
         var cluster = Three with
@@ -64,10 +73,11 @@ public sealed class TroublesTests
     [Fact]
     public void HubOfTwoServers_IsOneEntry_WithTheMessagesThatWait()
     {
-        var hub = new ServerTrouble("the hub is away", "start it", "$FORWARD");
+        var hub = new ServerTrouble("the hub is away", "start it", "$FORWARD") { Page = "leaves" };
         var trouble = Assert.Single(Troubles.OfServers(Three with { Troubles = [("c", hub), ("b", hub)] }, new Census([Stream("$FORWARD", 2)], [])));
         Assert.Equal("the hub is away; the outbox $FORWARD holds 2 messages", trouble.Problem);
         Assert.Equal(["b", "c"], trouble.Servers);
+        Assert.Equal(["leaves"], trouble.Page);
     }
 
     [Theory]
@@ -117,7 +127,7 @@ public sealed class TroublesTests
     {
         var stalled = Shop with { Idle = TimeSpan.FromHours(1) };
         var census = new Census([Stream("BILLS", 9, stalled), Stream("ORDERS", 9, stalled with { GivenUp = 1 })], []);
-        Assert.Equal("consumer shop of BILLS is stalled, beside 1 with an entry above", Troubles.OfReaders(census).Last().Problem);
+        Assert.Equal("consumer shop of BILLS is stalled; so is one that is listed above", Troubles.OfReaders(census).Last().Problem);
     }
 
     private static CountedChannel Stream(string name, int messages, params ReaderCount[] readers) =>
