@@ -36,9 +36,15 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
     public Task? Prepare(ClientConnection publisher, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers)
     {
         var account = publisher.Account;
-        if (headers.IndexOf(MqttHeaders.Retain) < 0 || !AsksToRetain(headers) || !accounts.MayHaveStreams(account))
+        if (headers.IndexOf(MqttHeaders.Prefix) < 0 || !accounts.MayHaveStreams(account))
         {
             return null;
+        }
+
+        if (!AsksToRetain(headers))
+        {
+            // The hub may have sessions that wait for the message, and is otherwise asked only once a second.
+            return accounts.FindQuickly(account) is null && accounts.CanAskHub(account) && !HasJustTried(account) ? LookUpAsync(account) : null;
         }
 
         if (account.Router.Tree.IsDenied(publisher.Permissions, subject))
@@ -51,8 +57,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
             return found.Stores.Unstored.AnnounceAsync() is { IsCompleted: false } announcing ? announcing : null;
         }
 
-        var hasJustTried = _tried.TryGetValue(account, out var at) && time.GetElapsedTime(at) < CreationPause;
-        return hasJustTried ? null : CreateStreamsAsync(account);
+        return HasJustTried(account) ? null : CreateStreamsAsync(account);
     }
 
     public PublishOutcome? TryDispatch(ClientConnection publisher, in PublishedMessage message)
@@ -83,9 +88,20 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
         return account.Stores.Publish(publisher.Dispatcher, message with { Headers = headers }, retains);
     }
 
+    public override Task StartAsync(CancellationToken cancellationToken)
+    {
+        table.Serve(
+            account =>
+            {
+                accounts.Expect(account);
+                _inUse[account] = true;
+            },
+            account => _inUse[account] = false);
+        return base.StartAsync(cancellationToken);
+    }
+
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        table.Serve(account => _inUse[account] = true, account => _inUse[account] = false);
         while (!stoppingToken.IsCancellationRequested)
         {
             foreach (var entry in _inUse)
@@ -99,6 +115,10 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
                 else if (accounts.Find(entry.Key) is null)
                 {
                     await TryOpenAsync(entry.Key, stoppingToken);
+                    if (!accounts.IsUnknown(entry.Key) && accounts.Find(entry.Key) is null)
+                    {
+                        accounts.EndExpecting(entry.Key);
+                    }
                 }
             }
 
@@ -112,6 +132,17 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
     }
 
     private static bool AsksToRetain(ReadOnlySpan<byte> headers) => MqttHeaders.IsRetained(headers) && HeaderBlock.Find(headers, MqttHeaders.Pub).IsEmpty;
+
+    private bool HasJustTried(Account account) => _tried.TryGetValue(account, out var at) && time.GetElapsedTime(at) < CreationPause;
+
+    private async Task LookUpAsync(Account account)
+    {
+        await TryOpenAsync(account, CancellationToken.None);
+        if (accounts.IsUnknown(account))
+        {
+            _tried[account] = time.GetTimestamp();
+        }
+    }
 
     private async Task CreateStreamsAsync(Account account)
     {
@@ -146,6 +177,6 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
     [LoggerMessage(3428, LogLevel.Warning, "Messages for MQTT clients in account {Account} are not retained: {Reason}")]
     private static partial void LogNotRetained(ILogger logger, string account, string reason);
 
-    [LoggerMessage(3421, LogLevel.Debug, "{Connection} - A message for MQTT clients is not stored: none has connected to the account yet")]
+    [LoggerMessage(3421, LogLevel.Debug, "{Connection} - A message for MQTT clients is not stored: none has connected to the account yet, or its hub is away")]
     private static partial void LogNotStored(ILogger logger, ClientConnection connection);
 }

@@ -118,7 +118,7 @@ public sealed class GoodbyeTests(SharedServer server)
         await first.SubscribeAsync($"{_name}/#", 1);
         await first.DisconnectAsync();
         using var device = await ConnectAsync(server.Port, new Hello { WillTopic = _name, WillQos = 1 });
-        foreach (var payload in (string[])["online", "online", "busy", "busy"])
+        foreach (var payload in (string[])["online", "online", "online", "busy"])
         {
             await device.PublishAsync(_name, payload, qos: 0);
         }
@@ -126,8 +126,8 @@ public sealed class GoodbyeTests(SharedServer server)
         await using var nats = await server.ConnectNatsAsync();
         await device.PublishAsync($"{_name}/alarm", "alarm");
         var log = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_log");
-        var last = (await log.GetAsync(new() { LastBySubj = _name })).Message;
-        Assert.Contains("Nats-TTL: 60", Encoding.ASCII.GetString(Convert.FromBase64String(last.Hdrs!)), StringComparison.Ordinal);
+        var stored = (await log.GetAsync(new() { NextBySubj = _name })).Message;
+        Assert.Contains("Nats-TTL: 60", Encoding.ASCII.GetString(Convert.FromBase64String(stored.Hdrs!)), StringComparison.Ordinal);
         using var back = await ConnectAsync(server.Port, away);
         foreach (var payload in (string[])["online", "busy", "alarm"])
         {

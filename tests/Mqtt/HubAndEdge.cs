@@ -33,11 +33,14 @@ internal sealed class Edge(int leafPort) : RunningServer
 
     public bool IsDialed { get; init; }
 
+    public string MoreLeaves { get; init; } = "";
+
     protected override string Configuration => $$"""
         server_name: "{{Name}}"
         {{More}}
         mqtt { listen: "127.0.0.1:{{Port}}", js_domain: hub }
-        leafnodes { {{(IsDialed ? Hub.ListenAt(leafPort) : $"remotes: [ {Remotes} ]")}} }
+        leafnodes { {{(IsDialed ? Hub.ListenAt(leafPort) : $"remotes: [ {Remotes} ]")}}
+        {{MoreLeaves}} }
         """;
 
     private string Remotes => Accounts is [] ? $"{{ url: \"nats://127.0.0.1:{leafPort}\" }}"

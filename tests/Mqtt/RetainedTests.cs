@@ -109,11 +109,28 @@ public sealed class RetainedTests(SharedServer server)
         var hello = Hello.Lasting();
         using var first = await ConnectAsync(await own.GetPortAsync(), hello);
         await first.PublishAsync("settings", "on", retain: true);
-        await first.SubscribeAsync("settings", 1);
+        await first.SubscribeAsync("settings/#", 1);
         await own.KillAndRestartAsync();
 
+        using var publisher = await ConnectAsync(own.Port);
+        await publisher.PublishAsync("settings/later", "once", retain: true);
         using var second = await ConnectAsync(own.Port, hello);
-        Assert.Equal("on", await second.TakeAsync());
+        Assert.Equal(("once", "on"), (await second.TakeAsync(), await second.TakeAsync()));
+        await publisher.PublishAsync("settings", "last");
+        Assert.Equal("last", await second.TakeAsync());
+    }
+
+    [Fact]
+    public async Task Each_of_many_subscribes_to_one_filter_gets_the_value()
+    {
+        const int Count = 20;
+        using var device = await ConnectAsync(await server.GetPortAsync());
+        await device.PublishAsync(_name, "on", retain: true);
+        await device.SendAsync([.. Enumerable.Range(1, Count).SelectMany(id => Packet(0x82, [.. Two(id), .. Text(_name), 0]))]);
+        for (var values = 0; values < Count;)
+        {
+            values += (await device.ReadAsync() ?? throw new IOException("The connection has ended.")) is (0x31, _) ? 1 : 0;
+        }
     }
 
     /// <summary>A successor of QoS 1 comes from the log, and must not come as a retained message too.</summary>

@@ -318,6 +318,14 @@ public sealed class SharedSubscriptionTests(SharedServer server)
         Assert.Equal("0", await second.TakeAsync());
     }
 
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_shared_subscription_counts_as_one_filter()
+    {
+        await using var own = new MqttServer { MoreMqtt = "max_subscriptions: 2" };
+        using var member = await ConnectAsync(await own.GetPortAsync(), Hello.Lasting(5));
+        Assert.Equal([1, 1, 0x97], await member.SubscribeAsync([(Filter, 1), ("second", 1), ("third", 1)]));
+    }
+
     [Fact]
     public async Task A_lasting_member_without_room_is_passed_over_with_qos_2_too()
     {

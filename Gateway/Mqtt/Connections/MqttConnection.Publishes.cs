@@ -38,8 +38,10 @@ internal sealed partial class MqttConnection
     /// </summary>
     private byte[] _loggedWillSubject = [];
 
-    /// <summary>The checksum of the last such message. A heartbeat that repeats it may overtake the will, since that one still follows.</summary>
-    private uint? _lastOrdered;
+    /// <summary>The checksum of the first such message. Until another comes, a heartbeat that repeats it may overtake the will, which it follows.</summary>
+    private uint? _firstOrdered;
+
+    private bool _hasOtherOrdered;
 
     /// <summary>Whether the session has changed in a way that must be stored before the round goes on.</summary>
     private bool _needsSave;
@@ -87,10 +89,11 @@ internal sealed partial class MqttConnection
         }
 
         var isOnWillSubject = subject.SequenceEqual(_loggedWillSubject);
-        var isOrdered = isOnWillSubject && packet.Qos == 0 && Checksum.Crc32C(packet.Payload) != _lastOrdered && _account!.Stores.Log.Stream.IsReachable;
+        var isOrdered = isOnWillSubject && packet.Qos == 0 && (_hasOtherOrdered || Checksum.Crc32C(packet.Payload) != _firstOrdered)
+            && _account!.Stores.Log.Stream.IsReachable;
         var isBirth = BirthCertificates.IsBirth(subject);
         headers = isOrdered ? WriteOrderedHeaders(packet) : headers;
-        if (FindMisfit(subject, headers.Length + packet.Payload.Length) is { } misfit)
+        if (FindMisfit(subject, MqttHeaders.StoredLength(headers) + packet.Payload.Length) is { } misfit)
         {
             RefuseMisfit(misfit, packet.Qos, packet.Id);
             return ProtocolError.None;
@@ -144,7 +147,12 @@ internal sealed partial class MqttConnection
             Headers = headers,
             Payload = packet.Payload,
         };
-        _lastOrdered = isOrdered || (isOnWillSubject && packet.Qos > 0) ? Checksum.Crc32C(packet.Payload) : _lastOrdered;
+        if (isOrdered || (isOnWillSubject && packet.Qos > 0))
+        {
+            var checksum = Checksum.Crc32C(packet.Payload);
+            _hasOtherOrdered |= checksum != (_firstOrdered ??= checksum);
+        }
+
         var retainsFirst = packet.IsRetained && !isMapped;
         var mustAnnounce = packet.IsRetained && isMapped && !_account!.Stores.Unstored.AnnounceAsync().IsCompleted;
         if (retainsFirst || mustAnnounce || isOrdered || _held.Count > 0 || (id is not null && _session!.IsPersistent) || (!isMapped && isBirth))
@@ -175,7 +183,7 @@ internal sealed partial class MqttConnection
     private byte[] WriteOrderedHeaders(in PublishPacket packet)
     {
         WriteHeaders(_headers ??= new(), qos: 1, packet.IsRetained, packet.Properties, AllowedProperties.Publish);
-        return HeaderBlock.Rewrite(_headers.WrittenSpan, HeaderBlock.Line(MqttHeaders.Ordered, _lastOrdered is null ? "1"u8 : MqttHeaders.Later));
+        return HeaderBlock.Rewrite(_headers.WrittenSpan, HeaderBlock.Line(MqttHeaders.Ordered, "1"u8));
     }
 
     private void OnRelease(ushort packetId)
@@ -277,6 +285,12 @@ internal sealed partial class MqttConnection
         var headers = id is null || !HeaderBlock.Find(message.Headers, MqttHeaders.MessageId).IsEmpty
             ? message.Headers.ToArray()
             : HeaderBlock.Rewrite(message.Headers, HeaderBlock.Line(MqttHeaders.MessageId, storedId));
+        if (Options.Leaves.IsUsed && MqttHeaders.StoredLength(headers) + message.Payload.Length > _maxPayloadBytes)
+        {
+            // A leaf connection would drop it. The log still gets the id, and only a stream that captures the message misses it.
+            headers = message.Headers.ToArray();
+        }
+
         var held = new HeldPublish(message.Subject.ToArray(), message.ReplyTo.ToArray(), headers, message.Payload.ToArray(), packet.Qos, place, storedId)
         {
             Retains = packet.IsRetained && !retainsFirst,

@@ -207,7 +207,7 @@ internal sealed partial class MqttConnection
                 Since = reading?.Since ?? end,
                 ServedAfter = reading?.ServedAfter,
             };
-            if (former is null && _subscriptions.Count >= Options.Mqtt.MaxSubscriptions)
+            if (former is null && _subscriptions.FilterCount >= Options.Mqtt.MaxSubscriptions)
             {
                 CountLimit("mqtt.max_subscriptions");
                 return Refuse(record, ReasonCode.QuotaExceeded, "the session has as many as mqtt.max_subscriptions allows");
@@ -265,7 +265,8 @@ internal sealed partial class MqttConnection
             return (ReasonCode)record.Qos;
         });
         session.Subscribe(_subscriptions, end);
-        session.ExpectRetained(wantRetained);
+        var retainedEnd = wantRetained.Count > 0 ? await _account!.Stores.Retained.ReadEndAsync() : 0;
+        session.ExpectRetained(wantRetained, retainedEnd);
         if ((readsLog || session.IsPersistent) && !await TrySaveFiltersAsync(added))
         {
             results = [.. results.Zip(packet.Filters, (result, requested) => added.Contains(requested.Filter) ? ReasonCode.QuotaExceeded : result)];
@@ -278,7 +279,6 @@ internal sealed partial class MqttConnection
             await session.SaveAsync();
         }
 
-        var retainedEnd = wantRetained.Count > 0 ? await _account!.Stores.Retained.ReadEndAsync() : 0;
         var hasOlder = retainedEnd > 0 && (readsLog || _subscriptions.ReadsLog);
         var logEnd = hasOlder ? await _account!.Stores.Log.ReadEndAsync() : 0;
         _output!.Send(PacketWriter.SubAck(_isVersion5, packet.Id, results));

@@ -47,9 +47,6 @@ internal sealed partial class AccountStores : IInternalSubscriber
         MqttStream Open(StreamSettings stream) => hub?.Open(stream) ?? new LocalStream(stream, Publishers, services);
     }
 
-    /// <summary>The subjects on which other systems send their copies, for this object to subscribe to.</summary>
-    public static byte[] CopySubjects => [.. SubjectRules.MqttCopyPrefix, (byte)'>'];
-
     public required MqttFormats Formats { get; init; }
 
     public Account Account { get; }
@@ -152,18 +149,26 @@ internal sealed partial class AccountStores : IInternalSubscriber
     }
 
     /// <summary>Takes the copy of another system. Its reply subject is for that system's own stream.</summary>
-    void IInternalSubscriber.OnMessage(in PublishedMessage message)
+    public void TakeCopy(in PublishedMessage message, ConnectionKind from)
     {
         var subject = SubjectRules.OriginalOf(message.Subject);
-        subject = message.Publisher is { Kind: ConnectionKind.Leaf } && Account.Router.Tree.IsMapped(subject) ? DrawDestination(subject) : subject;
-        if (message.Publisher is { Kind: not ConnectionKind.Client } peer && MqttHeaders.ReadQos(message.Headers) > 0 && MayStore(subject))
+        subject = from == ConnectionKind.Leaf && Account.Router.Tree.IsMapped(subject) ? DrawDestination(subject) : subject;
+        if (MqttHeaders.ReadQos(message.Headers) > 0 && MayStore(subject))
         {
             // The copy of a message from a leaf's outbox may come again after a broken connection.
             var id = HeaderBlock.Find(message.Headers, ForwardedId.Header);
             id = id.Length <= NewRecord.MaxNameBytes ? id : default;
             var headers = id.IsEmpty ? message.Headers : ForwardedId.Remove(message.Headers);
-            AddToLog(StreamingConnection.Of(peer), subject, message with { ReplyTo = default, Headers = headers }, id);
+
+            // A session here with the publisher's client id is another session, which No Local does not concern.
+            headers = HeaderBlock.Find(headers, MqttHeaders.Origin).IsEmpty ? headers : HeaderBlock.Rewrite(headers, "", "Nmqtt-Origin:");
+            AddToLog(message.Publisher is { } peer ? StreamingConnection.Of(peer) : null, subject, message with { ReplyTo = default, Headers = headers }, id);
         }
+    }
+
+    void IInternalSubscriber.OnMessage(in PublishedMessage message)
+    {
+        // It subscribes to nothing, and only hears of the end of a read in which it has stored something.
     }
 
     void IInternalSubscriber.OnReadCompleted(IPublisher publisher) => SendTouched(StreamingConnection.Of(publisher));

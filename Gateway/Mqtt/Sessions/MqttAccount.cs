@@ -20,12 +20,13 @@ internal sealed partial class MqttAccount : IDisposable
     private readonly JetStreamApi? _api;
 
     private readonly StreamServices _services;
+    private readonly CopyReceiver _copies;
     private readonly InternalSubscription[] _subscriptions;
     private readonly CancellationTokenSource _stopping = new();
     private readonly SharedCall<bool> _prepare;
     private volatile bool _isPrepared;
 
-    public MqttAccount(AccountStores stores, JetStreamApi? api, StreamServices services, CurrentSettings settings, string server)
+    public MqttAccount(AccountStores stores, CopyReceiver copies, JetStreamApi? api, StreamServices services, CurrentSettings settings, string server)
     {
         (Stores, _api, _services, _prepare, _isPrepared) = (stores, api, services, new(MoveSessionsAsync), api is null);
         var account = stores.Account;
@@ -34,15 +35,16 @@ internal sealed partial class MqttAccount : IDisposable
         Sweeper = new Sweeper(Stores, Owners, Shares, settings, services.Logger);
         _subscriptions =
         [
-            account.Router.Subscribe(AccountStores.CopySubjects, Stores),
-            .. account.Router.HasClusters
-                ? [account.Router.Subscribe(AccountStores.CopySubjects, Stores, scope: InterestScope.OtherClusters)]
-                : (InternalSubscription[])[],
             .. Owners.Subjects.Select(subject => account.Router.Subscribe(Encoding.UTF8.GetBytes(subject), Owners, scope: InterestScope.Cluster)),
             account.Router.Subscribe(Encoding.UTF8.GetBytes(Shares.Subject), Shares, scope: InterestScope.Cluster),
             account.Router.Subscribe(Encoding.UTF8.GetBytes(LateValues.Subject), Stores.LateValues, scope: InterestScope.Cluster),
             account.Router.Subscribe(Encoding.UTF8.GetBytes(Stores.Unstored.Subject), Stores.Unstored, scope: InterestScope.Cluster),
         ];
+        if ((_copies = copies).Attach(stores) is > 0 and var count)
+        {
+            LogCopiesDropped(services.Logger, count, account.Name);
+        }
+
         _ = Task.Run(() => SweepAsync(_stopping.Token));
     }
 
@@ -68,6 +70,7 @@ internal sealed partial class MqttAccount : IDisposable
     {
         Stop();
         Array.ForEach(_subscriptions, Stores.Account.Router.Unsubscribe);
+        _copies.Dispose();
         Stores.Unstored.Dispose();
         Array.ForEach(Owners.All, static owner => _ = owner.EndAsync(ReasonCode.AdministrativeAction));
     }
@@ -114,6 +117,10 @@ internal sealed partial class MqttAccount : IDisposable
 
     [LoggerMessage(3411, LogLevel.Information, "Moved {Count} MQTT sessions of nats-server in account {Account}")]
     private static partial void LogMoved(ILogger logger, int count, string account);
+
+    [LoggerMessage(3470, LogLevel.Warning,
+        "{Count} messages of leaves or regions miss the MQTT sessions of account {Account}: more than a quarter of max_pending came before these were open")]
+    private static partial void LogCopiesDropped(ILogger logger, long count, string account);
 
     [LoggerMessage(3412, LogLevel.Warning, "The MQTT sessions of account {Account} cannot be tended, retrying")]
     private static partial void LogNotSwept(ILogger logger, Exception exception, string account);

@@ -18,6 +18,7 @@ internal sealed class MqttAccounts(JetStreamGateway? jetStream, StreamServices s
     private readonly ConcurrentDictionary<Account, MqttAccount> _open = new();
     private readonly ConcurrentDictionary<Account, SharedCall<bool>> _creations = new();
     private readonly Dictionary<Account, StreamsAtHub> _hubs = [];
+    private readonly Dictionary<Account, CopyReceiver> _expected = [];
 
     public IEnumerable<MqttAccount> All => _open.Select(static pair => pair.Value);
 
@@ -44,7 +45,38 @@ internal sealed class MqttAccounts(JetStreamGateway? jetStream, StreamServices s
 
             return streams is null ? null
                 : _open[account] = new MqttAccount(
-                    new AccountStores(account, streams, services, hub, server) { Formats = formats }, api, services, settings, server);
+                    new AccountStores(account, streams, services, hub, server) { Formats = formats },
+                    _expected.Remove(account, out var copies) ? copies : NewReceiver(account), api, services, settings, server);
+        }
+    }
+
+    /// <summary>Whether it is not known yet if the account has streams.</summary>
+    public bool IsUnknown(Account account) => jetStream is null ? !HubOf(account).HasAnswered : !jetStream.Ready.IsCompleted;
+
+    /// <summary>Whether the hub could now say if the account has streams.</summary>
+    public bool CanAskHub(Account account) => jetStream is null && HubOf(account) is { HasAnswered: false, IsInReach: true };
+
+    /// <summary>Keeps the copies of other systems for an account that may have streams, until it is found or <see cref="EndExpecting"/>.</summary>
+    public void Expect(Account account)
+    {
+        lock (_gate)
+        {
+            var hasOthers = settings.Options is { Leaves.IsUsed: true } or { Cluster: not null } || account.Router.HasClusters;
+            if (hasOthers && MayHaveStreams(account) && !_open.ContainsKey(account) && !_expected.ContainsKey(account))
+            {
+                _expected[account] = NewReceiver(account);
+            }
+        }
+    }
+
+    public void EndExpecting(Account account)
+    {
+        lock (_gate)
+        {
+            if (_expected.Remove(account, out var copies))
+            {
+                copies.Dispose();
+            }
         }
     }
 
@@ -93,6 +125,7 @@ internal sealed class MqttAccounts(JetStreamGateway? jetStream, StreamServices s
         lock (_gate)
         {
             End(account);
+            EndExpecting(account);
             if (_hubs.Remove(account, out var hub))
             {
                 hub.Dispose();
@@ -108,6 +141,8 @@ internal sealed class MqttAccounts(JetStreamGateway? jetStream, StreamServices s
             known.Dispose();
         }
     }
+
+    private CopyReceiver NewReceiver(Account account) => new(account, settings.Options.MaxPendingBytes / 4);
 
     private StreamsAtHub HubOf(Account account)
     {

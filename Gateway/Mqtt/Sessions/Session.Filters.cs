@@ -119,7 +119,11 @@ internal sealed partial class Session
             places[filter] = (Math.Min(read.After, places.GetValueOrDefault(filter).After ?? ulong.MaxValue), until);
         }
 
-        Array.ForEach(_expectRetained, one => places[one.Filter] = (0, null));
+        foreach (var (filter, until) in _expectRetained)
+        {
+            places[filter] = (0, places.Count < _stores.Sessions.MaxDeliveries ? until : null);
+        }
+
         return places;
     }
 }

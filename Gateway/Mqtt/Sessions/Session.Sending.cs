@@ -23,6 +23,9 @@ internal sealed partial class Session : ILogReader
     /// <summary>Most copies of one message for subscriptions with different identifiers. The last copy carries all further identifiers.</summary>
     private const int MaxCopies = 16;
 
+    /// <summary>Most earlier SUBSCRIBEs of one filter that each still get their retained messages.</summary>
+    private const int MaxOwedReads = 64;
+
     private readonly int _window;
     private readonly AsyncSignal _wake = new();
     private readonly CancellationTokenSource _stopping = new();
@@ -30,13 +33,13 @@ internal sealed partial class Session : ILogReader
     private readonly Dictionary<ushort, Delivery> _inFlight = [];
     private readonly Queue<Delivery> _resends = new();
 
-    /// <summary>By filter, so that a client which subscribes again and again adds none.</summary>
+    /// <summary>By filter, so that a client which subscribes again and again adds few.</summary>
     private readonly OrderedDictionary<string, RetainedRead> _retainedReads = new(StringComparer.Ordinal);
 
     /// <summary>Packet ids whose PUBREL is to be sent.</summary>
     private readonly List<ushort> _releases = [];
 
-    private SubscriptionRecord[] _expectRetained = [];
+    private (string Filter, ulong Until)[] _expectRetained = [];
     private Task _sending = Task.CompletedTask;
     private long _queuedBytes;
     private long _deliveryCount;
@@ -111,11 +114,13 @@ internal sealed partial class Session : ILogReader
     }
 
     /// <summary>During a pause: has the next save note that some subscriptions are owed their retained messages, which a crash would otherwise lose.</summary>
-    public void ExpectRetained(IEnumerable<SessionSubscription> subscriptions)
+    public void ExpectRetained(IEnumerable<SessionSubscription> subscriptions, ulong until)
     {
         lock (_gate)
         {
-            _expectRetained = IsPersistent ? [.. subscriptions.Select(static one => one.Record).Where(static one => one.Qos > 0)] : [];
+            _expectRetained = IsPersistent && until > 0
+                ? [.. subscriptions.Where(static one => one.Record.Qos > 0).Select(one => (one.Record.Filter, until))]
+                : [];
         }
     }
 
@@ -129,8 +134,15 @@ internal sealed partial class Session : ILogReader
         {
             foreach (var ofFilter in subscriptions.GroupBy(static one => one.Record.Filter, StringComparer.Ordinal))
             {
+                // The reads of earlier SUBSCRIBEs that have not begun are made for the new subscription.
+                var owedCount = 0;
+                for (var read = _retainedReads.GetValueOrDefault(ofFilter.Key); read is not null && owedCount < MaxOwedReads; read = read.Next)
+                {
+                    owedCount += read is { After: 0, Subject: null, Until: < ulong.MaxValue } ? 1 : 0;
+                }
+
                 RetainedRead? first = null;
-                foreach (var subscription in ofFilter.Reverse())
+                foreach (var subscription in ofFilter.Reverse().Concat(Enumerable.Repeat(ofFilter.Last(), owedCount)))
                 {
                     first = new RetainedRead(subscription, until, logEnd) { After = subscription.Record.RetainedAfter ?? 0, Next = first };
                 }

@@ -22,6 +22,9 @@ internal sealed class SubscriptionTable(bool measures = false)
 
     public int Count => _all.Count;
 
+    /// <summary>The subscriptions that the client has made, which its inbox is not.</summary>
+    public int FilterCount { get; private set; }
+
     /// <summary>The levels of all filters together.</summary>
     public int Levels { get; private set; }
 
@@ -78,6 +81,7 @@ internal sealed class SubscriptionTable(bool measures = false)
         Levels += sign * (record.Filter.AsSpan().Count('/') + 1);
         Bytes += sign * Encoding.UTF8.GetByteCount(record.Filter);
         StoredBytes = StoredBytes is { } stored ? stored + (sign * SessionStore.SizeOf(record)) : null;
+        FilterCount += subscription.IsInbox ? 0 : sign;
         _noLocalCount += record.NoLocal ? sign : 0;
         foreach (var pattern in subscription.LogPatterns)
         {

@@ -61,6 +61,9 @@ internal sealed class HubApi : IInternalSubscriber, IDisposable
     /// <summary>Whether a server of the leaf has called <see cref="Listen"/>.</summary>
     public bool HasListener => _publishers.HasSubscriber(_notices);
 
+    /// <summary>Whether the hub is connected, and takes requests.</summary>
+    public bool IsInReach => Reaches(Encoding.UTF8.GetBytes($"$JS.{_domain}.API.STREAM.INFO.any"));
+
     /// <summary>Subscribes to the notices, once the streams are known.</summary>
     public void Listen()
     {

@@ -139,11 +139,10 @@ internal sealed class MessageLog
         }
     }
 
-    /// <summary>Lets the stream remove a message that expires, which would otherwise take room until its sessions are back.</summary>
+    /// <summary>Lets the stream remove a message that expires, or is there only for its order. It would take room until its sessions are back.</summary>
     private ReadOnlySpan<byte> WithTtl(ReadOnlySpan<byte> headers) =>
         MqttHeaders.IsPlain(headers) || !Stream.Settings.AllowsTtl
-        || (HeaderBlock.Find(headers, MqttHeaders.Ordered).SequenceEqual(MqttHeaders.Later) ? 0 : MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry))
-            is not { } life
+        || (HeaderBlock.Find(headers, MqttHeaders.Ordered).IsEmpty ? MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry) : 0) is not { } life
             ? headers
             : HeaderBlock.Rewrite(headers, string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {life + ExpiredSeconds}\r\n"));
 

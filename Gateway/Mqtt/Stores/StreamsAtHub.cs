@@ -31,6 +31,10 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
     /// <summary>Whether the hub has yet to say which streams it has, or another server of the leaf may have created them since.</summary>
     public bool MayExist => !_hasAnswered || _hub.HasListener;
 
+    public bool HasAnswered => _hasAnswered;
+
+    public bool IsInReach => _hub.IsInReach;
+
     public bool IsOfCluster => settings.Options.Cluster is not null;
 
     /// <summary>Null until all are known, and once one is gone.</summary>
@@ -58,12 +62,13 @@ internal sealed class StreamsAtHub(Account account, CurrentSettings settings, St
             found = [sessions, .. await Task.WhenAll(FindAsync("log", creates, configs.Log), FindAsync("rmsgs", creates, configs.Retained))];
         }
 
-        _hasAnswered = true;
         if (Current is null && Array.TrueForAll(found, static stream => stream is not null))
         {
             _hub.Listen();
             _streams = found!;
         }
+
+        _hasAnswered = true;
     }
 
     /// <summary>Finds out whether the hub has deleted or replaced the sessions or the retained messages. Each sweep inspects the log anyway.</summary>

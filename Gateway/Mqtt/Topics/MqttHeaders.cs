@@ -33,9 +33,6 @@ internal static class MqttHeaders
     /// <summary>Marks a message that was published with QoS 0 and is sent so. It passes for one of QoS 1 only to keep its place in the log.</summary>
     public static ReadOnlySpan<byte> Ordered => "Nmqtt-Ordered"u8;
 
-    /// <summary>The value of <see cref="Ordered"/> after a connection's first such message. The log drops these soon, or they would crowd out others.</summary>
-    public static ReadOnlySpan<byte> Later => "2"u8;
-
     public static ReadOnlySpan<byte> Retain => RetainName;
 
     /// <summary>The key of the publisher's session, if that does not want its own messages.</summary>
@@ -109,6 +106,10 @@ internal static class MqttHeaders
         block.Write(value);
         block.Write(LineEnd);
     }
+
+    /// <summary>The length of a device's headers after <see cref="ToStored"/>, which is that of its copy for another system.</summary>
+    public static int StoredLength(ReadOnlySpan<byte> headers) =>
+        headers.Length + (headers.Length <= PlainBlocks[0].Length ? 0 : headers.Count("\r\nNats-"u8) * Prefix.Length);
 
     /// <summary>
     /// The headers of a message in the server's own streams. Those that would instruct a stream get <see cref="Prefix"/> in front, so that no client
