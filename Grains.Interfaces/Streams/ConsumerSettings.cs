@@ -122,6 +122,10 @@ public sealed record ConsumerSettings
 
     /// <summary>How the consumer came by <see cref="DeadLetters"/>.</summary>
     [Id(32)] public LetterChoice DeadLettersChoice { get; init; }
+
+    /// <summary>Whether a mirror or source of another domain, account or server reads through it. Parses the configuration.</summary>
+    public bool FeedsCopy() => JsonSettings.Says(Config, "direct"u8, "true"u8) || JsonSettings.Says(Config, "sourcing"u8, "true"u8)
+        || JsonSettings.Says(Config, "ack_policy"u8, "\"flow_control\""u8);
 }
 
 /// <summary>The ways in which a consumer gets its stream for dead letters. An update that keeps the stream never goes back to a lower value.</summary>

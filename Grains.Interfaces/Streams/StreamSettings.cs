@@ -1,6 +1,4 @@
-using System.Runtime.InteropServices;
 using System.Text;
-using System.Text.Json;
 using Bayou.Grains.Interfaces.Identity;
 
 namespace Bayou.Grains.Interfaces.Streams;
@@ -142,13 +140,13 @@ public sealed record StreamSettings
     public bool Allows(StreamUse use) => Phase.Allows(use);
 
     /// <summary>Whether the owner asked for memory storage, which decides the limit that the messages count against. Only the configuration says it.</summary>
-    public bool IsInMemory() => Says("storage"u8, "\"memory\""u8);
+    public bool IsInMemory() => JsonSettings.Says(Config, "storage"u8, "\"memory\""u8);
 
     /// <summary>Whether the owner prefers a quick acknowledgement to one that waits for the disk.</summary>
-    public bool AsksForSpeed() => IsInMemory() || Says("persist_mode"u8, "\"async\""u8);
+    public bool AsksForSpeed() => IsInMemory() || JsonSettings.Says(Config, "persist_mode"u8, "\"async\""u8);
 
     /// <summary>Whether the configuration has set a flag, such as <c>deny_purge</c>.</summary>
-    public bool HasFlag(string field) => Says(Encoding.UTF8.GetBytes(field), "true"u8);
+    public bool HasFlag(string field) => JsonSettings.Says(Config, Encoding.UTF8.GetBytes(field), "true"u8);
 
     /// <summary>The settings of this stream while it is <see cref="StreamPhase.Restoring"/>: it gets its subjects and origins only at the end.</summary>
     public StreamSettings ForRestore() => new()
@@ -180,18 +178,6 @@ public sealed record StreamSettings
         Config = Config,
         Mirror = new StreamSource { Name = ChannelKey.Parse(Name).Name, IsOnOldServer = true },
     };
-
-    private bool Says(ReadOnlySpan<byte> field, ReadOnlySpan<byte> json)
-    {
-        if (Config.AsSpan().IndexOf(json) < 0)
-        {
-            return false;
-        }
-
-        // The same text may stand in the stream's metadata.
-        using var config = JsonDocument.Parse(Config);
-        return config.RootElement.TryGetProperty(field, out var value) && JsonMarshal.GetRawUtf8Value(value).SequenceEqual(json);
-    }
 }
 
 /// <summary>How long messages stay in a stream, beside its limits.</summary>

@@ -14,7 +14,7 @@ namespace Bayou.Grains.ChannelReplicas;
 /// </summary>
 internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, ReplicaServices services)
 {
-    private readonly ConcurrentDictionary<string, string[]> _volatile = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, VolatileReader> _volatile = new(StringComparer.Ordinal);
     private Task _removal = Task.CompletedTask;
     private bool _isRemoving;
 
@@ -74,18 +74,22 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
         {
             stream.Interest = new InterestRetention(channel.Machine, stream, log.OpenReader())
             {
-                VolatileFilters = _volatile.Select(static consumer => consumer.Value),
+                VolatileFilters = _volatile.Select(static consumer => consumer.Value.Filters),
                 Copiers = Copiers,
             };
+            foreach (var reader in _volatile.Values)
+            {
+                reader.MakeLasting();
+            }
         }
     }
 
-    /// <summary>Notes the filters of a volatile consumer, or with null its end. The stream may get interest retention while it runs. Any thread.</summary>
-    public void NoteVolatile(string name, string[]? filters)
+    /// <summary>Notes a volatile consumer, or with null its end. The stream may get interest retention while it runs. Any thread.</summary>
+    public void NoteVolatile(string name, VolatileReader? reader)
     {
-        if (filters is not null)
+        if (reader is not null)
         {
-            _volatile[name] = filters;
+            _volatile[name] = reader;
         }
         else if (!_volatile.TryRemove(name, out _))
         {
@@ -97,6 +101,7 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
             channel.Replica.Post(new WorkerAction(_ =>
             {
                 channel.Tail?.Stream?.Interest?.OnConsumersChanged();
+                reader?.MakeLasting();
                 RemoveDone();
             }));
         }
@@ -212,3 +217,8 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
         await WhenRemovedAsync();
     }
 }
+
+/// <summary>A consumer whose position is in no log.</summary>
+/// <param name="Filters">Its filters.</param>
+/// <param name="MakeLasting">Begins to bring its position into the log, where retention can see it. Must not block.</param>
+internal sealed record VolatileReader(string[] Filters, Action MakeLasting);

@@ -342,7 +342,7 @@ internal sealed partial class ChannelConsumers(
         _isOver = true;
         foreach (var name in _volatile.Keys)
         {
-            channel.Removals.NoteVolatile(name, filters: null);
+            channel.Removals.NoteVolatile(name, reader: null);
         }
     }
 
@@ -527,7 +527,6 @@ internal sealed partial class ChannelConsumers(
 
     private void NoteVolatility(ConsumerDelivery delivery, ConsumerSettings settings)
     {
-        channel.Removals.NoteVolatile(settings.Name, settings.IsVolatile && !_isOver ? settings.Filters : null);
         if (settings.IsVolatile)
         {
             _volatile[settings.Name] = delivery;
@@ -536,6 +535,50 @@ internal sealed partial class ChannelConsumers(
         {
             _volatile.TryRemove(settings.Name, out _);
         }
+
+        channel.Removals.NoteVolatile(
+            settings.Name, settings.IsVolatile && !_isOver ? new(settings.Filters, () => services.Scheduler.RunLong(() => MakeLastingAsync(delivery))) : null);
+    }
+
+    /// <summary>For a stream that has begun to keep its messages by interest. The consumer then goes on from the log, as under a new leader.</summary>
+    private async Task MakeLastingAsync(ConsumerDelivery delivery)
+    {
+        using var turn = await _turns.TakeAsync(delivery.Settings.Name);
+        var settings = delivery.Settings with { IsVolatile = false };
+
+        // One that an earlier leader has noted is not where its client is, and keeps all until that client replaces it.
+        if (_isOver || !IsRunning(delivery) || (await delivery.InspectAsync()).DeliveryCount >= OutOfTurn)
+        {
+            return;
+        }
+
+        try
+        {
+            await delivery.HoldAsync(settings.Filters);
+            var held = await delivery.InspectAsync();
+            if (await NumberOfAsync(settings.Name) is { } note)
+            {
+                await channel.ProposeAsync(new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = note } });
+            }
+
+            await channel.ProposeSubscriptionAsync(new SubscriptionRecord
+            {
+                Number = await channel.QueryAsync(channel.FindFreeNumber),
+                DurableName = settings.Name,
+                LastSent = delivery.PassedTo,
+                ReservedTo = delivery.PassedTo,
+                Deliveries = held.DeliveryCount,
+                Consumer = ConsumerCodec.ToRecord(settings, delivery.NewestUntil, delivery.PassedTo),
+            });
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // The consumer ends, as with its leader, and its client makes another.
+        }
+
+        NoteVolatility(delivery, settings);
+        ForgetNames();
+        Reopen(settings.Name, delivery);
     }
 
     private bool IsRunning(ConsumerDelivery delivery) => _volatile.TryGetValue(delivery.Settings.Name, out var running) && running == delivery;
@@ -711,7 +754,7 @@ internal sealed partial class ChannelConsumers(
         delivery.Stop(ReceiverNotice.ConsumerDeleted);
         Table.Remove(name);
         _volatile.TryRemove(name, out _);
-        channel.Removals.NoteVolatile(name, filters: null);
+        channel.Removals.NoteVolatile(name, reader: null);
         delivery.Jobs?.Forget(name);
         ForgetNames();
     }
@@ -741,7 +784,7 @@ internal sealed partial class ChannelConsumers(
         var after = settings.Start switch
         {
             ConsumerStart.New => last,
-            ConsumerStart.Last => newest?.Sequences is [.., var latest] ? latest - 1 : 0,
+            ConsumerStart.Last => Math.Max(1, FindLastDue(newest!.Sequences)) - 1,
             ConsumerStart.LastPerSubject when channel.Stream?.MaxMessagesPerSubject == 1 => 0UL,
             ConsumerStart.LastPerSubject => Math.Max(1, newest?.Sequences is [var oldest, ..] ? oldest : last) - 1,
             ConsumerStart.Time => channel.TryFindByTime(settings.StartTime, out var found) ? FirstMatch(found) - 1 : last,
@@ -751,6 +794,14 @@ internal sealed partial class ChannelConsumers(
 
         // nats-server shows the consumer just before its first message, unless that is the stream's last one or the filter has older ones.
         ulong FirstMatch(ulong from) => channel.Stream is not null && matches?.Next(first) is { } next && next >= from && next < last ? next : from;
+    }
+
+    /// <summary>The last of some messages that is no delayed one of NATS Streaming; 0 for none.</summary>
+    private ulong FindLastDue(ulong[] sequences)
+    {
+        using var reader = new RecordReader(channel.OpenReader());
+        var mayDelay = channel.Stream is { AllowsSchedules: true } or { Mirror: not null } or { Sources: not [] };
+        return Array.FindLast(sequences, sequence => !(mayDelay && reader.TryRead(sequence, out var record) && MessageSchedule.IsDelayed(record)));
     }
 
     private async Task<NewestMessages> NewestAsync(ConsumerSettings settings, ulong until) =>

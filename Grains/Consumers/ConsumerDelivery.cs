@@ -79,6 +79,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>A reset or another filter is on its way into the log, and the position stands still until it is there.</summary>
     private bool _isHeld;
 
+    /// <summary>A copy gets delayed messages too, which it needs if it is promoted. Null until the first one.</summary>
+    private bool? _feedsCopy;
+
     /// <summary>The end of the last ack wait, as it was when the consumer last seemed unused.</summary>
     private long _busyUntil;
 
@@ -760,7 +763,8 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             && reader.TryRead(sequence, out record) && (record.Headers.IsEmpty || !IsWithheld(record));
     }
 
-    private bool IsWithheld(in Record record) => Channel.HasExpired(record.Headers, record.Timestamp) || MessageSchedule.IsDelayed(record)
+    private bool IsWithheld(in Record record) => Channel.HasExpired(record.Headers, record.Timestamp)
+        || (MessageSchedule.IsDelayed(record) && !(_feedsCopy ??= Settings.FeedsCopy()))
         || (DeadLetterHeaders.IsResent(record) && Encoding.UTF8.GetString(record.ReplyTo) != Settings.Name);
 
     /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver, or if the pace holds it back.</summary>

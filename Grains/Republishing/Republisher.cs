@@ -3,6 +3,7 @@ using System.Text;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Shared.Transforms;
 using Bayou.Grains.Streams;
 using Bayou.Records;
@@ -82,7 +83,7 @@ internal sealed class Republisher(RepublishLane lane, IReadOnlyList<IReceiverPro
         try
         {
             var transform = _transforms.GetValue(due.Stream.Republish!, static republish => SubjectTransform.Of(republish.Mapping));
-            if (!transform.TryApply(due.Channel.Subjects.Of(record), out var subject))
+            if (MessageSchedule.IsDelayed(record) || !transform.TryApply(due.Channel.Subjects.Of(record), out var subject))
             {
                 return null;
             }

@@ -81,7 +81,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
     }
 
-    /// <summary>The filters of the volatile consumers that run here. Most are in no log, and each needs all its messages for as long as it lives.</summary>
+    /// <summary>The filters of the volatile consumers that run here. Most are in no log, and each needs all its messages until it has become lasting.</summary>
     public IEnumerable<string[]> VolatileFilters { private get; init; } = [];
 
     private bool IsLateApplied => _late.TryPeek(out var late) && late.Sequences.Last <= machine.LastSequence;
@@ -254,6 +254,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
 
         var subject = stream.SubjectOf(record);
+        var isResentJob = stream.Settings.Retention == StreamRetention.WorkQueue && DeadLetterHeaders.IsResentJob(record);
         var finished = FindFinished(subject, sequence);
         var isDone = finished is not null || _acknowledged.Contains(sequence);
         if (!isDone && _skipped.Contains(sequence))
@@ -268,7 +269,8 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
                 return false;
             }
 
-            isDone |= need.WasSent(sequence);
+            // Subscribers of NATS Streaming pass over a job that was sent again for a consumer.
+            isDone |= need.WasSent(sequence) && !(isResentJob && need.Subscription is { Consumer: null });
         }
 
         return isDone && !IsOwed(sequence) && stream.Remove(subject, sequence);
@@ -447,12 +449,9 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         {
             PassedTo = Math.Min(consumer.LastSent, consumer.Consumer?.PassedTo ?? consumer.SeenAfter),
         };
-        for (var subjects = stream.Subjects.Subjects(need.Filter); consumer.FirstUnacknowledged <= need.NewestUntil && subjects.MoveNext();)
+        if (consumer.FirstUnacknowledged <= need.NewestUntil)
         {
-            if (subjects.NewestSequence <= need.NewestUntil && need.Includes(subjects.NewestSequence))
-            {
-                need.Newest.Add(subjects.NewestSequence);
-            }
+            need.Newest.UnionWith(stream.Subjects.ListNewest(need.Filter, need.NewestUntil, int.MaxValue).Where(need.Includes));
         }
 
         return need;

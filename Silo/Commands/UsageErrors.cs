@@ -49,7 +49,8 @@ internal static class UsageErrors
             {
                 (KeyValueCommand.Name, "edit" or "update") => " A bucket's settings are those of its stream: bayou stream edit KV_NAME",
                 (ObjectCommand.Name, "edit" or "update") => " A store's settings are those of its stream: bayou stream edit OBJ_NAME",
-                (StreamCommand.Name, "delete-message" or "rmm") => " One message goes with: bayou channel delete-message '*STREAM' SEQUENCE",
+                (StreamCommand.Name, "delete-message" or "rmm") =>
+                    " One message goes with: bayou channel delete-message '*STREAM' SEQUENCE. Leave out the * if it is a channel too.",
                 _ => "",
             };
             errors.WriteLine($"'{command.Name}' has no command '{word}'{hint}");

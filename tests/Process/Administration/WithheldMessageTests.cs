@@ -21,12 +21,36 @@ public sealed class WithheldMessageTests : ChannelTests
         Assert.Equal("now", (await subscription.NextAsync()).Data.ToStringUtf8());
     }
 
-    [Fact]
-    public async Task Consumer_gets_no_message_before_it_is_due()
+    [Theory, InlineData("all"), InlineData("last")]
+    public async Task Consumer_gets_no_message_before_it_is_due(string policy)
     {
-        await DelayAsync();
-        await Streams.PutConsumerAsync("orders");
+        var client = await DelayAsync();
+        await client.PublishAsync("orders/1h", "later still");
+        await Streams.PutConsumerAsync("orders", $"\"deliver_policy\":\"{policy}\",");
+        await client.PublishAsync("orders", "next");
         Assert.Equal("now", (await Streams.PullAsync("orders")).Text);
+    }
+
+    /// <summary>A mirror in another domain needs it, to deliver it after a promotion.</summary>
+    [Fact]
+    public async Task Consumer_of_a_copy_gets_a_delayed_message_and_republishing_does_not()
+    {
+        await CreateAsync();
+        await Server.AdministerAsync("""stream edit orders --set republish={"src":">","dest":"again.>"}""");
+        var (republished, copied) = (Nats.Subscribe("again.>"), Nats.Subscribe("unused"));
+        await Streams.PutCopierAsync("orders");
+        var client = await StanClient.ConnectAsync(Nats, "writer");
+        await client.PublishAsync("orders/1h", "later");
+        await client.PublishAsync("orders", "now");
+        Assert.Equal("now", (await republished.NextAsync()).Text);
+        NatsMessage first;
+        do
+        {
+            first = await copied.NextAsync();
+        }
+        while (first.Payload.Length == 0);
+
+        Assert.Equal("later", first.Text);
     }
 
     [Theory]
@@ -67,7 +91,7 @@ public sealed class WithheldMessageTests : ChannelTests
         await Nats.AskJetStreamAsync("STREAM.CREATE.jobs", $$$"""{"name":"jobs","retention":"{{{retention}}}","metadata":{"bayou.stan":"on"}}""");
         await Streams.PutConsumerAsync("jobs", """ "metadata":{"bayou.dead_letters":"DEAD"}, """);
         var client = await StanClient.ConnectAsync(Nats, "reader");
-        var subscription = await client.SubscribeAsync("jobs");
+        var subscription = await client.SubscribeAsync("jobs", static request => request.DurableName = "work");
         await client.PublishAsync("jobs", "fails");
         await subscription.TakeAndAckAsync(1);
         await Nats.RequestAsync((await Streams.PullAsync("jobs")).ReplyTo, "+TERM"u8);
@@ -75,7 +99,17 @@ public sealed class WithheldMessageTests : ChannelTests
 
         await Server.AdministerAsync("consumer resend jobs c --all");
         await client.PublishAsync("jobs", "next");
-        Assert.Equal(("fails", "next"), ((await Streams.PullAsync("jobs")).Text, (await subscription.NextAsync()).Data.ToStringUtf8()));
+        Assert.Equal("next", (await subscription.TakeAndAckAsync(1))[0].Data.ToStringUtf8());
+        if (retention == "workqueue")
+        {
+            // The subscriber has passed over the job, which leaves it to the next consumer.
+            await subscription.CloseAsync();
+            await Nats.AskJetStreamAsync("CONSUMER.DELETE.jobs.c");
+            await Streams.PutConsumerAsync("jobs");
+            await client.PublishAsync("jobs", "last");
+        }
+
+        Assert.Equal("fails", (await Streams.PullAsync("jobs")).Text);
     }
 
     private Task<JsonElement> CreateAsync() =>

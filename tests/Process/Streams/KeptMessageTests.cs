@@ -38,8 +38,15 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
         await client.Connection.AskJetStreamAsync(
             $"STREAM.UPDATE.{_origin}", $$"""{"name":"{{_origin}}","subjects":["{{_origin}}.>"],"retention":"interest"}""");
         await client.PutConsumerAsync(_origin, $"\"deliver_policy\":\"last_per_subject\",\"filter_subject\":\"{_origin}.*\",");
-        await client.Connection.RequestAsync((await client.PullAsync(_origin)).ReplyTo, "+ACK"u8);
-        await client.Connection.RequestAsync((await client.PullAsync(_origin)).ReplyTo, "+ACK"u8);
+
+        // The change makes the leader look for the last messages again, and by then one has a successor.
+        await PublishAsync(client, "a");
+        await client.PutConsumerAsync(_origin, $"\"deliver_policy\":\"last_per_subject\",\"filter_subject\":\"{_origin}.*\",\"max_deliver\":9,");
+        for (var count = 0; count < 3; count++)
+        {
+            await client.Connection.RequestAsync((await client.PullAsync(_origin)).ReplyTo, "+ACK"u8);
+        }
+
         await client.ExpectAsync(_origin, "b b");
         await client.Connection.AskJetStreamAsync($"CONSUMER.DELETE.{_origin}.c");
         await client.ExpectAsync(_origin, "b b");
@@ -56,9 +63,13 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
         await client.Connection.AskJetStreamAsync(
             $"STREAM.UPDATE.{_origin}", $$"""{"name":"{{_origin}}","subjects":["{{_origin}}.>"],"retention":"interest"}""");
         await PublishAsync(client, "wanted");
-        await client.Connection.AskJetStreamAsync($"CONSUMER.DELETE.{_origin}.c");
-        await PublishAsync(client, "unwanted");
-        Assert.Equal("wanted", Assert.Single(await client.ReadAsync(_origin)).Payload);
+        await client.ExpectAsync(_origin, "wanted");
+
+        // That page lists only consumers in the log. What it reads from then on goes as with any other.
+        var server = await running.GetAsync();
+        await server.WaitForPageAsync($"/bayou/consumers?search={_origin}", static page => page.GetProperty("consumers").GetArrayLength() > 0);
+        Assert.Equal("wanted", (await client.PullAsync(_origin)).Text);
+        await client.ExpectAsync(_origin, "");
     }
 
     [Fact]
