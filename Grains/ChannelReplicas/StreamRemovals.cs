@@ -14,7 +14,7 @@ namespace Bayou.Grains.ChannelReplicas;
 /// </summary>
 internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, ReplicaServices services)
 {
-    private readonly ConcurrentDictionary<string, VolatileReader> _volatile = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, string[]> _volatile = new(StringComparer.Ordinal);
     private Task _removal = Task.CompletedTask;
     private bool _isRemoving;
 
@@ -74,22 +74,18 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
         {
             stream.Interest = new InterestRetention(channel.Machine, stream, log.OpenReader())
             {
-                VolatileFilters = _volatile.Select(static consumer => consumer.Value.Filters),
+                VolatileFilters = _volatile.Select(static consumer => consumer.Value),
                 Copiers = Copiers,
             };
-            foreach (var reader in _volatile.Values)
-            {
-                reader.MakeLasting();
-            }
         }
     }
 
-    /// <summary>Notes a volatile consumer, or with null its end. The stream may get interest retention while it runs. Any thread.</summary>
-    public void NoteVolatile(string name, VolatileReader? reader)
+    /// <summary>Notes the filters of a volatile consumer, or with null its end. The stream may get interest retention while it runs. Any thread.</summary>
+    public void NoteVolatile(string name, string[]? filters)
     {
-        if (reader is not null)
+        if (filters is not null)
         {
-            _volatile[name] = reader;
+            _volatile[name] = filters;
         }
         else if (!_volatile.TryRemove(name, out _))
         {
@@ -101,7 +97,6 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
             channel.Replica.Post(new WorkerAction(_ =>
             {
                 channel.Tail?.Stream?.Interest?.OnConsumersChanged();
-                reader?.MakeLasting();
                 RemoveDone();
             }));
         }
@@ -217,8 +212,3 @@ internal sealed class StreamRemovals(ChannelReplica channel, IChannelLog log, Re
         await WhenRemovedAsync();
     }
 }
-
-/// <summary>A consumer whose position is in no log.</summary>
-/// <param name="Filters">Its filters.</param>
-/// <param name="MakeLasting">Begins to bring its position into the log, where retention can see it. Must not block.</param>
-internal sealed record VolatileReader(string[] Filters, Action MakeLasting);

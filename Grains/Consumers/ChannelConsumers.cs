@@ -342,7 +342,7 @@ internal sealed partial class ChannelConsumers(
         _isOver = true;
         foreach (var name in _volatile.Keys)
         {
-            channel.Removals.NoteVolatile(name, reader: null);
+            channel.Removals.NoteVolatile(name, filters: null);
         }
     }
 
@@ -536,49 +536,7 @@ internal sealed partial class ChannelConsumers(
             _volatile.TryRemove(settings.Name, out _);
         }
 
-        channel.Removals.NoteVolatile(
-            settings.Name, settings.IsVolatile && !_isOver ? new(settings.Filters, () => services.Scheduler.RunLong(() => MakeLastingAsync(delivery))) : null);
-    }
-
-    /// <summary>For a stream that has begun to keep its messages by interest. The consumer then goes on from the log, as under a new leader.</summary>
-    private async Task MakeLastingAsync(ConsumerDelivery delivery)
-    {
-        using var turn = await _turns.TakeAsync(delivery.Settings.Name);
-        var settings = delivery.Settings with { IsVolatile = false };
-
-        // One that an earlier leader has noted is not where its client is, and keeps all until that client replaces it.
-        if (_isOver || !IsRunning(delivery) || (await delivery.InspectAsync()).DeliveryCount >= OutOfTurn)
-        {
-            return;
-        }
-
-        try
-        {
-            await delivery.HoldAsync(settings.Filters);
-            var held = await delivery.InspectAsync();
-            if (await NumberOfAsync(settings.Name) is { } note)
-            {
-                await channel.ProposeAsync(new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = note } });
-            }
-
-            await channel.ProposeSubscriptionAsync(new SubscriptionRecord
-            {
-                Number = await channel.QueryAsync(channel.FindFreeNumber),
-                DurableName = settings.Name,
-                LastSent = delivery.PassedTo,
-                ReservedTo = delivery.PassedTo,
-                Deliveries = held.DeliveryCount,
-                Consumer = ConsumerCodec.ToRecord(settings, delivery.NewestUntil, delivery.PassedTo),
-            });
-        }
-        catch (ReplicaUnavailableException)
-        {
-            // The consumer ends, as with its leader, and its client makes another.
-        }
-
-        NoteVolatility(delivery, settings);
-        ForgetNames();
-        Reopen(settings.Name, delivery);
+        channel.Removals.NoteVolatile(settings.Name, settings.IsVolatile && !_isOver ? settings.Filters : null);
     }
 
     private bool IsRunning(ConsumerDelivery delivery) => _volatile.TryGetValue(delivery.Settings.Name, out var running) && running == delivery;
@@ -754,7 +712,7 @@ internal sealed partial class ChannelConsumers(
         delivery.Stop(ReceiverNotice.ConsumerDeleted);
         Table.Remove(name);
         _volatile.TryRemove(name, out _);
-        channel.Removals.NoteVolatile(name, reader: null);
+        channel.Removals.NoteVolatile(name, filters: null);
         delivery.Jobs?.Forget(name);
         ForgetNames();
     }

@@ -81,7 +81,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
     }
 
-    /// <summary>The filters of the volatile consumers that run here. Most are in no log, and each needs all its messages until it has become lasting.</summary>
+    /// <summary>The filters of the volatile consumers that run here. Most are in no log, and each needs all its messages for as long as it lives.</summary>
     public IEnumerable<string[]> VolatileFilters { private get; init; } = [];
 
     private bool IsLateApplied => _late.TryPeek(out var late) && late.Sequences.Last <= machine.LastSequence;

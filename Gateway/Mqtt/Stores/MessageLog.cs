@@ -58,9 +58,8 @@ internal sealed class MessageLog
     /// <summary>Every message up to this sequence has been offered to the readers that were there.</summary>
     public ulong Position => Volatile.Read(ref _position);
 
-    /// <summary>The headers of a message of the log, without the one that is meant for the stream.</summary>
-    public static byte[] WithoutTtl(byte[] headers) =>
-        MqttHeaders.IsPlain(headers) || HeaderBlock.Find(headers, "Nats-TTL"u8).IsEmpty ? headers : HeaderBlock.Rewrite(headers, "", "Nats-TTL:");
+    /// <summary>The headers of a message of the log that expires, without the one that is meant for the stream.</summary>
+    public static byte[] WithoutTtl(ReadOnlySpan<byte> headers) => HeaderBlock.Rewrite(headers, "", "Nats-TTL:");
 
     /// <summary>The last sequence, which includes all that was acknowledged before the call.</summary>
     public Task<ulong> ReadEndAsync() => _end.CallAsync();
@@ -139,10 +138,9 @@ internal sealed class MessageLog
         }
     }
 
-    /// <summary>Lets the stream remove a message that expires, or is there only for its order. It would take room until its sessions are back.</summary>
+    /// <summary>Lets the stream remove a message that expires, which would otherwise take room until its sessions are back.</summary>
     private ReadOnlySpan<byte> WithTtl(ReadOnlySpan<byte> headers) =>
-        MqttHeaders.IsPlain(headers) || !Stream.Settings.AllowsTtl
-        || (HeaderBlock.Find(headers, MqttHeaders.Ordered).IsEmpty ? MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry) : 0) is not { } life
+        MqttHeaders.IsPlain(headers) || !Stream.Settings.AllowsTtl || MqttHeaders.ReadNumber(headers, MqttHeaders.Expiry) is not { } life
             ? headers
             : HeaderBlock.Rewrite(headers, string.Create(CultureInfo.InvariantCulture, $"Nats-TTL: {life + ExpiredSeconds}\r\n"));
 

@@ -63,13 +63,9 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
         await client.Connection.AskJetStreamAsync(
             $"STREAM.UPDATE.{_origin}", $$"""{"name":"{{_origin}}","subjects":["{{_origin}}.>"],"retention":"interest"}""");
         await PublishAsync(client, "wanted");
-        await client.ExpectAsync(_origin, "wanted");
-
-        // That page lists only consumers in the log. What it reads from then on goes as with any other.
-        var server = await running.GetAsync();
-        await server.WaitForPageAsync($"/bayou/consumers?search={_origin}", static page => page.GetProperty("consumers").GetArrayLength() > 0);
-        Assert.Equal("wanted", (await client.PullAsync(_origin)).Text);
-        await client.ExpectAsync(_origin, "");
+        await client.Connection.AskJetStreamAsync($"CONSUMER.DELETE.{_origin}.c");
+        await PublishAsync(client, "unwanted");
+        Assert.Equal("wanted", Assert.Single(await client.ReadAsync(_origin)).Payload);
     }
 
     [Fact]
