@@ -15,8 +15,11 @@ public static class ServerStreams
     /// <summary>Begins the subject under which a retained value is stored.</summary>
     public const string MqttRetainedPrefix = "$MQTT.rmsgs.";
 
-    /// <summary>The one subject that the stream of sessions captures. The server stores the sessions under others.</summary>
-    public const string MqttSessionsSubject = "$MQTT.sessions";
+    /// <summary>
+    /// The one subject that the stream of sessions captures; the server stores the sessions under others. With two tokens, as 0.4.0 made it, it overlaps a
+    /// user's stream on <c>*.*</c>. That of the log is chosen alike.
+    /// </summary>
+    public const string MqttSessionsSubject = "$MQTT.$own.sessions", MqttLogSubject = "$MQTT.$own.log";
 
     /// <summary>Begins the subject under which a session is stored.</summary>
     public const string MqttSessionPrefix = "session.";
@@ -44,7 +47,7 @@ public static class ServerStreams
         var name = ChannelKey.Parse(stream.Name).Name;
         var ofLeaf = name.StartsWith($"{MqttSessions}_", StringComparison.Ordinal) ? $"$MQTT.at.{name[(MqttSessions.Length + 1)..]}.sessions." : null;
         return stream is not { Subjects: [var subject], Transform: null, Sources: [] } ? null
-            : name == MqttSessions && subject == MqttSessionsSubject ? ""
+            : name == MqttSessions && subject is MqttSessionsSubject or "$MQTT.sessions" ? ""
             : subject == $"{ofLeaf}>" ? ofLeaf
             : null;
     }

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
@@ -126,7 +127,9 @@ internal static class StreamInspection
             {
                 if (found >= question.Offset && counts.Count < limit)
                 {
-                    counts.Add(Encoding.UTF8.GetString(subjects.Subject), subjects.Count);
+                    // Subjects that are not UTF-8 can have one name, under which they count as one.
+                    CollectionsMarshal.GetValueRefOrAddDefault(counts, Encoding.UTF8.GetString(subjects.Subject), out var isKnown) += subjects.Count;
+                    found -= isKnown ? 1 : 0;
                 }
             }
         }

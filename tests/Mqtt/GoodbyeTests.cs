@@ -2,7 +2,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Bayou.TestKit;
-using NATS.Net;
 using Xunit;
 using static Bayou.MqttTests.Wire;
 
@@ -109,33 +108,42 @@ public sealed class GoodbyeTests(SharedServer server)
         Assert.True(!retains || await watcher.ReceiveAsync() is { Payload: "online", Qos: 0, IsRetained: true });
     }
 
-    /// <summary>They would count for <c>max_waiting</c>, and push out messages of QoS 1.</summary>
-    [Fact]
-    public async Task Heartbeats_on_the_topic_of_a_will_do_not_pile_up_for_a_session_that_is_away()
+    /// <summary>The drops of another session show that sweeps have looked at this one.</summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task Messages_of_qos_0_on_the_topic_of_a_will_push_out_none_of_qos_1_and_heartbeats_are_not_stored()
     {
-        var away = Hello.Lasting(5);
-        using var first = await ConnectAsync(await server.GetPortAsync(), away);
-        await first.SubscribeAsync($"{_name}/#", 1);
-        await first.DisconnectAsync();
-        using var device = await ConnectAsync(server.Port, new Hello { WillTopic = _name, WillQos = 1 });
-        foreach (var payload in (string[])["online", "online", "online", "busy"])
+        await using var own = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        Hello[] away = [Hello.Lasting(), Hello.Lasting(), Hello.Lasting()];
+        foreach (var (place, hello) in away.Index())
         {
-            await device.PublishAsync(_name, payload, qos: 0);
+            using var first = await ConnectAsync(await own.GetPortAsync(), hello);
+            await first.SubscribeAsync($"{place}/#", 1);
+            await first.DisconnectAsync();
         }
 
-        await using var nats = await server.ConnectNatsAsync();
-        await device.PublishAsync($"{_name}/alarm", "alarm");
-        var log = await nats.CreateJetStreamContext().GetStreamAsync("$MQTT_log");
-        var stored = (await log.GetAsync(new() { NextBySubj = _name })).Message;
-        Assert.Contains("Nats-TTL: 60", Encoding.ASCII.GetString(Convert.FromBase64String(stored.Hdrs!)), StringComparison.Ordinal);
-        using var back = await ConnectAsync(server.Port, away);
-        foreach (var payload in (string[])["online", "busy", "alarm"])
+        using var device = await ConnectAsync(own.Port, new Hello { WillTopic = "0/state", WillQos = 1 });
+        await device.PublishAsync("0/alarm", "alarm");
+        string[] states = ["online", .. Enumerable.Range(0, 20).Select(static minutes => $"up {minutes}")];
+        foreach (var payload in states.Prepend("online").Prepend("online"))
         {
-            var message = await back.ReceiveAsync();
-            Assert.Equal((payload, 0), (message.Payload, message.Properties.Length));
+            await device.PublishAsync("0/state", payload, qos: 0);
         }
 
-        await device.DisconnectAsync();
+        foreach (var place in (int[])[1, 2])
+        {
+            foreach (var payload in states)
+            {
+                await device.PublishAsync($"{place}", payload);
+            }
+
+            await (await own.GetAsync()).WaitForLogAsync($"{away[place].Id}\" in account $G has more than 10");
+        }
+
+        using var back = await ConnectAsync(own.Port, away[0]);
+        foreach (var payload in states.Prepend("alarm"))
+        {
+            Assert.Equal(payload, await back.TakeAsync());
+        }
     }
 
     /// <summary>The next connection sets the fence only if the will may still be on its way.</summary>

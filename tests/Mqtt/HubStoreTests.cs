@@ -56,7 +56,7 @@ public sealed class HubStoreTests
     [Fact]
     public async Task The_largest_message_is_read_back_from_a_hub_that_dials()
     {
-        await using var edge = new Edge(_leafPort) { IsDialed = true };
+        await using var edge = new Edge(_leafPort) { IsDialed = true, MoreLeaves = $"remotes: [ {{ url: \"nats://127.0.0.1:{FreePort.Find()}\" }} ]" };
         await using var hub = new Hub(_leafPort) { Dials = true, More = "max_payload: 2MB" };
         await edge.GetAsync();
         await hub.GetAsync();

@@ -38,10 +38,8 @@ internal sealed partial class MqttConnection
     /// </summary>
     private byte[] _loggedWillSubject = [];
 
-    /// <summary>The checksum of the first such message. Until another comes, a heartbeat that repeats it may overtake the will, which it follows.</summary>
-    private uint? _firstOrdered;
-
-    private bool _hasOtherOrdered;
+    /// <summary>The checksum of the last stored message on that subject, and the timestamp at which it took the place of another payload.</summary>
+    private (uint Checksum, long? ChangedAt)? _status;
 
     /// <summary>Whether the session has changed in a way that must be stored before the round goes on.</summary>
     private bool _needsSave;
@@ -68,8 +66,6 @@ internal sealed partial class MqttConnection
 
     private static bool IsReserved(ReadOnlySpan<byte> subject) => subject.StartsWith(TopicNames.OwnPrefix) || SubjectRules.IsReservedForServers(subject);
 
-    private static bool IsOrdered(ReadOnlySpan<byte> headers) => !HeaderBlock.Find(headers, MqttHeaders.Ordered).IsEmpty;
-
     private ProtocolError OnPublish(int flags, ReadOnlySpan<byte> body)
     {
         var packet = new PublishPacket(flags, body, _isVersion5);
@@ -89,8 +85,7 @@ internal sealed partial class MqttConnection
         }
 
         var isOnWillSubject = subject.SequenceEqual(_loggedWillSubject);
-        var isOrdered = isOnWillSubject && packet.Qos == 0 && (_hasOtherOrdered || Checksum.Crc32C(packet.Payload) != _firstOrdered)
-            && _account!.Stores.Log.Stream.IsReachable;
+        var isOrdered = isOnWillSubject && packet.Qos == 0 && !IsHeartbeat(packet.Payload) && _account!.Stores.Log.Stream.IsReachable;
         var isBirth = BirthCertificates.IsBirth(subject);
         headers = isOrdered ? WriteOrderedHeaders(packet) : headers;
         if (FindMisfit(subject, MqttHeaders.StoredLength(headers) + packet.Payload.Length) is { } misfit)
@@ -150,7 +145,7 @@ internal sealed partial class MqttConnection
         if (isOrdered || (isOnWillSubject && packet.Qos > 0))
         {
             var checksum = Checksum.Crc32C(packet.Payload);
-            _hasOtherOrdered |= checksum != (_firstOrdered ??= checksum);
+            _status = _status is not { } last ? (checksum, null) : last.Checksum != checksum ? (checksum, Time.GetTimestamp()) : last;
         }
 
         var retainsFirst = packet.IsRetained && !isMapped;
@@ -178,6 +173,13 @@ internal sealed partial class MqttConnection
             _refusals.BeginRun();
         }
     }
+
+    /// <summary>
+    /// Whether a message on the will's subject only repeats the last one. It need not be stored, since that one still follows the will. Just after a change
+    /// it could overtake the payload before.
+    /// </summary>
+    private bool IsHeartbeat(ReadOnlySpan<byte> payload) => _status is var (checksum, changedAt) && checksum == Checksum.Crc32C(payload)
+        && (changedAt is not { } at || Time.GetElapsedTime(at) >= AnswerTime);
 
     /// <summary>The headers with which a message of QoS 0 goes through the log.</summary>
     private byte[] WriteOrderedHeaders(in PublishPacket packet)
@@ -315,7 +317,7 @@ internal sealed partial class MqttConnection
 
     private PublishOutcome Publish(in PublishedMessage message, byte qos, int place, bool retains, ReadOnlySpan<byte> id)
     {
-        (_isRefused, _refusals.Ticket) = (false, qos > 0 ? place : IsOrdered(message.Headers) ? UnansweredTicket : RefusalNotes.NoTicket);
+        (_isRefused, _refusals.Ticket) = (false, qos > 0 ? place : MqttHeaders.IsOrdered(message.Headers) ? UnansweredTicket : RefusalNotes.NoTicket);
         var outcome = _account!.Stores.Publish(Connection.Dispatcher, message, retains, id, _fence);
         _refusals.Ticket = RefusalNotes.NoTicket;
         if (_isRefused)
@@ -423,7 +425,7 @@ internal sealed partial class MqttConnection
         _account!.Stores.SendTouched(Sender);
         if (_acks.Count == 0)
         {
-            if (_held.Exists(static held => IsOrdered(held.Headers)))
+            if (_held.Exists(static held => MqttHeaders.IsOrdered(held.Headers)))
             {
                 // Sessions get it from the log alone, so a refusal must be seen.
                 await Sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Security.Cryptography;
 using System.Text;
+using System.Text.Unicode;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Clients;
@@ -178,7 +179,7 @@ internal sealed partial class AccountStores : IInternalSubscriber
 
     /// <summary>A mapping may have dropped the message, and a NATS client may publish to a subject that no filter can match, or answer one device.</summary>
     private static bool MayStore(ReadOnlySpan<byte> subject) => subject.Length <= MaxSubjectBytes && SubjectRules.IsValidLiteral(subject)
-        && !subject.StartsWith(TopicNames.OwnPrefix) && !SubjectRules.IsMqttAnswer(subject);
+        && Utf8.IsValid(subject) && !subject.StartsWith(TopicNames.OwnPrefix) && !SubjectRules.IsMqttAnswer(subject);
 
     private PublishOutcome DispatchAndStore(
         MessageDispatcher dispatcher, in PublishedMessage message, bool retains, scoped ReadOnlySpan<byte> id, string fence, WillCopies? will)

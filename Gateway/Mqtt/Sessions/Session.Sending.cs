@@ -373,7 +373,8 @@ internal sealed partial class Session : ILogReader
         }
 
         var life = MqttHeaders.IsPlain(message.Headers) ? null : MqttHeaders.ReadNumber(message.Headers, MqttHeaders.Expiry);
-        var published = new PublishedMessage { Subject = waiting.Subject, Headers = MessageLog.WithoutTtl(message.Headers), Payload = message.Payload };
+        var headers = life is null ? message.Headers : MessageLog.WithoutTtl(message.Headers);
+        var published = new PublishedMessage { Subject = waiting.Subject, Headers = headers, Payload = message.Payload };
         var age = life is null ? 0 : AgeOf(message);
         var flags = new PublishFlags(waiting.Qos, record.Id, waiting.ShowsRetain, IsDuplicate: !waiting.IsFirst);
         var (isExpired, permissions) = (waiting.IsFirst && age >= life && age > 0, _output.Connection.Permissions);
@@ -491,6 +492,9 @@ internal sealed partial class Session : ILogReader
         var message = record.IsReleased ? null
             : record.IsRetained ? await _stores.Retained.ReadAsync(record.Sequence)
             : await _stores.Log.Stream.ReadAsync(new MessageQuery(record.Sequence));
+
+        // In a stream that was deleted and made again, another topic may have this sequence.
+        message = message is not null && record.Topic != 0 && record.Topic != Checksum.Crc32C(message.EncodeSubject()) ? null : message;
         var successor = message is null && record is { IsReleased: false, Topic: not 0 } ? await ReadSuccessorAsync(record) : null;
         lock (_gate)
         {

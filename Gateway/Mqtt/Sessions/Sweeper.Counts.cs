@@ -81,6 +81,20 @@ internal sealed partial class Sweeper
 
     private static long Sum(List<Stretch> stretches) => stretches.Sum(static one => one.Count);
 
+    /// <summary>
+    /// Messages of QoS 0 that are stored for their order must not push out others. To count without them reads all, so that is done only if the oldest that
+    /// wait have such a message.
+    /// </summary>
+    private async Task<Predicate<StoredMessage>?> WithOrderedAsync(List<Stretch> waiting, Predicate<StoredMessage>? isUnwanted)
+    {
+        var oldest = waiting.Find(static one => one.Count > 0) is { } first
+            ? (await stores.Log.Stream.ScanAsync(first.Patterns, first.After, PageLength)).Messages
+            : [];
+        return Array.Exists(oldest, static message => MqttHeaders.IsOrdered(message.Headers))
+            ? message => MqttHeaders.IsOrdered(message.Headers) || isUnwanted?.Invoke(message) == true
+            : isUnwanted;
+    }
+
     /// <summary>Leaves only the messages that are for the session, unless the log holds too many others for it.</summary>
     private async Task<List<Stretch>> RecountWantedAsync(List<Stretch> stretches, Predicate<StoredMessage>? isUnwanted)
     {

@@ -47,7 +47,7 @@ internal sealed record MqttStreams(StreamSettings Sessions, StreamSettings Log, 
         var configs = NewConfigs(window);
         var streams = await Task.WhenAll(
             CreateAsync(MqttSessions, MqttSessionsSubject, configs.Sessions),
-            CreateAsync(MqttLog, "$MQTT.log", configs.Log),
+            CreateAsync(MqttLog, MqttLogSubject, configs.Log),
             CreateAsync(MqttRetained, "$MQTT.rmsgs.>", configs.Retained));
         return new(streams[0], streams[1], streams[2]);
 

@@ -89,7 +89,9 @@ internal static class MqttHeaders
         headers.IsEmpty ? default : IsPlain(headers) ? (byte)(headers[QosAt] - '0') : ReadQos(headers, Pub);
 
     /// <summary>The highest QoS with which a stored message is sent.</summary>
-    public static byte ReadSentQos(ReadOnlySpan<byte> headers) => IsPlain(headers) || HeaderBlock.Find(headers, Ordered).IsEmpty ? ReadQos(headers) : default;
+    public static byte ReadSentQos(ReadOnlySpan<byte> headers) => IsOrdered(headers) ? default : ReadQos(headers);
+
+    public static bool IsOrdered(ReadOnlySpan<byte> headers) => !IsPlain(headers) && !HeaderBlock.Find(headers, Ordered).IsEmpty;
 
     public static bool IsRetained(ReadOnlySpan<byte> headers) => HeaderBlock.Find(headers, Retain) is [(byte)'1'];
 

@@ -73,9 +73,9 @@ internal sealed class LeafConnection : LeafPeer
     /// <summary>The limit that the other server is told, if it has dialed.</summary>
     public int OfferPayload(GatewayOptions options) => Math.Max(LimitPayload(options.MaxPayloadBytes), KeepsMqtt(options) ? MqttAnswerBytes : 0);
 
-    /// <summary>Whether a server that has dialed keeps this one's streams of MQTT. Any may call itself a hub, so only if the account dials none.</summary>
-    public bool KeepsMqtt(GatewayOptions options) =>
-        IsHub && options.Mqtt.Domain is not null && !options.Leaves.Remotes.Any(remote => remote.Account == Account.Name && !remote.IsHub);
+    /// <summary>Whether a server that has dialed keeps this one's streams of MQTT: it has their domain, or is the account's only way there.</summary>
+    public bool KeepsMqtt(GatewayOptions options) => IsHub && options.Mqtt.Domain is { } domain
+        && (Terms.Domain == domain || !options.Leaves.Remotes.Any(remote => remote.Account == Account.Name && !remote.IsHub));
 
     public ClientDetails Describe() => new(
         Id.Value, Account.Name, RemoteEndPoint?.Address, Login?.Options ?? new ConnectOptions { IsLeaf = true, Name = Terms.ServerName },
