@@ -42,10 +42,15 @@ public sealed class LeafCopyTests
         await first.SubscribeAsync("t", 1);
         await first.DisconnectAsync();
 
-        var (center, leaf) = (await hub.GetAsync(), await edge.KillAndRestartAsync());
-        await WaitForInterestAsync(center, leaf);
-        await WaitForInterestAsync(leaf, center);
+        // The hub waits until the leaf and the client are ready, so that the message comes just behind their connection.
+        var center = await hub.GetAsync();
+        center.Freeze();
+        var leaf = await edge.KillAndRestartAsync();
         await using var nats = PatientNats.Open((isFromHub ? center : leaf).Port);
+        var connecting = nats.ConnectAsync().AsTask();
+        await (isFromHub ? Task.CompletedTask : connecting);
+        center.Thaw();
+        await Task.WhenAll(connecting, WaitForInterestAsync(center, leaf), WaitForInterestAsync(leaf, center));
         await nats.PublishAsync(isFromHub ? "$MQTT.msgs.t" : "t", "first", headers: new() { [isFromHub ? "Nmqtt-Pub" : "Nmqtt-Qos"] = "1" });
         await nats.PingAsync();
         using var back = await edge.ConnectAsync(hello);
