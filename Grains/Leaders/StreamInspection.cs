@@ -1,5 +1,5 @@
-using System.Runtime.InteropServices;
 using System.Text;
+using System.Text.Unicode;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Messages;
@@ -123,13 +123,21 @@ internal static class StreamInspection
         {
             var limit = question.Limit > 0 ? question.Limit : MaxListed;
             var subjects = stream.Subjects.Subjects(new SubjectFilter(Encoding.UTF8.GetBytes(filter)), Encoding.UTF8.GetBytes(question.Behind ?? ""));
-            for (; (question.Limit == 0 || found <= limit) && subjects.MoveNext(); found++)
+            var oddNames = new HashSet<string>(StringComparer.Ordinal);
+            while ((question.Limit == 0 || found <= limit) && subjects.MoveNext())
             {
-                if (found >= question.Offset && counts.Count < limit)
+                // Subjects that are not UTF-8 can have one name, under which they count as one.
+                var odd = !Utf8.IsValid(subjects.Subject) || subjects.Subject.IndexOf("\uFFFD"u8) >= 0 ? Encoding.UTF8.GetString(subjects.Subject) : null;
+                if (odd is null || oddNames.Add(odd))
                 {
-                    // Subjects that are not UTF-8 can have one name, under which they count as one.
-                    CollectionsMarshal.GetValueRefOrAddDefault(counts, Encoding.UTF8.GetString(subjects.Subject), out var isKnown) += subjects.Count;
-                    found -= isKnown ? 1 : 0;
+                    if (found++ >= question.Offset && counts.Count < limit)
+                    {
+                        counts.Add(odd ?? Encoding.UTF8.GetString(subjects.Subject), subjects.Count);
+                    }
+                }
+                else if (counts.TryGetValue(odd, out var count))
+                {
+                    counts[odd] = count + subjects.Count;
                 }
             }
         }

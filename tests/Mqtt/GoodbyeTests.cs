@@ -108,11 +108,12 @@ public sealed class GoodbyeTests(SharedServer server)
         Assert.True(!retains || await watcher.ReceiveAsync() is { Payload: "online", Qos: 0, IsRetained: true });
     }
 
-    /// <summary>The drops of another session show that sweeps have looked at this one.</summary>
-    [Fact, Trait("Stage", "extended")]
-    public async Task Messages_of_qos_0_on_the_topic_of_a_will_push_out_none_of_qos_1_and_heartbeats_are_not_stored()
+    /// <summary>The drops of other sessions show that sweeps have looked at this one. The larger count of alarms fills a page of the log.</summary>
+    [Theory, InlineData(1), InlineData(1030), Trait("Stage", "extended")]
+    public async Task Messages_of_qos_0_on_the_topic_of_a_will_push_out_none_of_qos_1_and_heartbeats_are_not_stored(int alarmCount)
     {
-        await using var own = new MqttServer { MoreMqtt = "max_waiting: 10" };
+        var limit = alarmCount + 70;
+        await using var own = new MqttServer { MoreMqtt = $"max_waiting: {limit}" };
         Hello[] away = [Hello.Lasting(), Hello.Lasting(), Hello.Lasting()];
         foreach (var (place, hello) in away.Index())
         {
@@ -122,8 +123,8 @@ public sealed class GoodbyeTests(SharedServer server)
         }
 
         using var device = await ConnectAsync(own.Port, new Hello { WillTopic = "0/state", WillQos = 1 });
-        await device.PublishAsync("0/alarm", "alarm");
-        string[] states = ["online", .. Enumerable.Range(0, 20).Select(static minutes => $"up {minutes}")];
+        await PublishAsync("0/alarm", alarmCount);
+        string[] states = ["online", .. Enumerable.Range(0, 100).Select(static minutes => $"up {minutes}")];
         foreach (var payload in states.Prepend("online").Prepend("online"))
         {
             await device.PublishAsync("0/state", payload, qos: 0);
@@ -131,18 +132,23 @@ public sealed class GoodbyeTests(SharedServer server)
 
         foreach (var place in (int[])[1, 2])
         {
-            foreach (var payload in states)
-            {
-                await device.PublishAsync($"{place}", payload);
-            }
-
-            await (await own.GetAsync()).WaitForLogAsync($"{away[place].Id}\" in account $G has more than 10");
+            await PublishAsync($"{place}", limit + 1);
+            await (await own.GetAsync()).WaitForLogAsync($"{away[place].Id}\" in account $G has more than {limit}");
         }
 
         using var back = await ConnectAsync(own.Port, away[0]);
-        foreach (var payload in states.Prepend("alarm"))
+        foreach (var payload in Enumerable.Repeat("alarm", alarmCount).Concat(states))
         {
             Assert.Equal(payload, await back.TakeAsync());
+        }
+
+        async Task PublishAsync(string topic, int count)
+        {
+            await device.SendAsync([.. Enumerable.Range(1, count).SelectMany(id => device.EncodePublish(topic, "alarm", qos: 1, id))]);
+            for (var id = 1; id <= count; id++)
+            {
+                await device.ExpectAckAsync(PubAck, id);
+            }
         }
     }
 

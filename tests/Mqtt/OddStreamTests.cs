@@ -40,6 +40,7 @@ public sealed class OddStreamTests
         Assert.Equal(1, (await nats.AskJetStreamAsync("STREAM.INFO.$MQTT_log")).GetProperty("state").GetProperty("last_seq").GetInt32());
         var state = (await nats.AskJetStreamAsync("STREAM.INFO.ROOMS", """{"subjects_filter":">"}""")).GetProperty("state");
         Assert.Equal([2, 2], state.GetProperty("subjects").EnumerateObject().Select(static subject => subject.Value.GetInt32()));
+        Assert.Equal(2, (await nats.AskJetStreamAsync("STREAM.INFO.ROOMS", """{"subjects_filter":">","offset":2}""")).GetProperty("total").GetInt32());
     }
 
     /// <summary>The new stream is as long as the old one, so the session's sequence is not beyond its end.</summary>

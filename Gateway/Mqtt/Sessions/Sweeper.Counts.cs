@@ -22,6 +22,14 @@ internal sealed partial class Sweeper
     /// </summary>
     private const long MaxHeldFactor = 10;
 
+    /// <summary>Messages that are stored for their order count for <c>max_waiting</c> while they are at most this fraction of it.</summary>
+    private const int OrderedShare = 20;
+
+    /// <summary>The sequences of the newest such messages up to <see cref="_orderedTo"/>: one more than may count.</summary>
+    private readonly Queue<ulong> _ordered = new();
+
+    private ulong _orderedTo;
+
     /// <summary>Whether this sweep has seen a topic in the log that begins with "$".</summary>
     private bool _hasDollarTopics;
 
@@ -82,15 +90,28 @@ internal sealed partial class Sweeper
     private static long Sum(List<Stretch> stretches) => stretches.Sum(static one => one.Count);
 
     /// <summary>
-    /// Messages of QoS 0 that are stored for their order must not push out others. To count without them reads all, so that is done only if the oldest that
-    /// wait have such a message.
+    /// Messages of QoS 0 that are stored for their order must not push out others. To count a session without them reads all its messages, so a few are left
+    /// in the count. They are found by reading the log once for all sessions.
     /// </summary>
-    private async Task<Predicate<StoredMessage>?> WithOrderedAsync(List<Stretch> waiting, Predicate<StoredMessage>? isUnwanted)
+    private async Task<Predicate<StoredMessage>?> WithOrderedAsync(Entry entry, ulong end, Predicate<StoredMessage>? isUnwanted)
     {
-        var oldest = waiting.Find(static one => one.Count > 0) is { } first
-            ? (await stores.Log.Stream.ScanAsync(first.Patterns, first.After, PageLength)).Messages
-            : [];
-        return Array.Exists(oldest, static message => MqttHeaders.IsOrdered(message.Headers))
+        var most = settings.Options.Mqtt.MaxWaiting / OrderedShare;
+        while (_orderedTo < end && await stores.Log.Stream.ScanAsync([], _orderedTo, PageLength) is { Messages: [.., var last] } page)
+        {
+            foreach (var message in page.Messages.Where(static message => MqttHeaders.IsOrdered(message.Headers)))
+            {
+                _ordered.Enqueue(message.Sequence);
+            }
+
+            while (_ordered.Count > most + 1)
+            {
+                _ordered.Dequeue();
+            }
+
+            _orderedTo = last.Sequence;
+        }
+
+        return _ordered.Count > most && _ordered.Peek() > entry.Floor
             ? message => MqttHeaders.IsOrdered(message.Headers) || isUnwanted?.Invoke(message) == true
             : isUnwanted;
     }

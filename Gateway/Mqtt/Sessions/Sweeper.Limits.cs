@@ -102,7 +102,7 @@ internal sealed partial class Sweeper
     private async Task<Load?> ConfirmAsync(Entry entry, SessionRecord record, Load rough)
     {
         var (isUnwanted, end) = (await FindUnwantedAsync(entry.Session.Key, record), await stores.Log.ReadEndAsync());
-        isUnwanted = await WithOrderedAsync(rough.Waiting, isUnwanted);
+        isUnwanted = await WithOrderedAsync(entry, end, isUnwanted);
         var load = new Load(await RecountWantedAsync(rough.Waiting, isUnwanted), await RecountWantedAsync(rough.Passed, isUnwanted), rough.OpenCount);
         var count = Math.Max(Sum(load.Waiting), load.PassedCount);
         if (count > settings.Options.Mqtt.MaxWaiting)
