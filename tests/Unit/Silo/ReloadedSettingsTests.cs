@@ -12,7 +12,8 @@ public sealed partial class ReloadedSettingsTests
     private static readonly string[] GivenCurrentOptions =
     [
         "AccountCache", "AccountTable", "AdministratorCredentials", "Authenticator", "CalloutUsers", "ClientOperationParser", "GatewayReload",
-        "GatewaySettings", "LeafUsers", "LivenessTimer", "OperatorAccounts", "OperatorRules", "OwnStreams", "RouteSession", "TlsGreeting", "WebSocketOptions",
+        "GatewaySettings", "LeafConnection", "LeafUsers", "LivenessTimer", "OperatorAccounts", "OperatorRules", "OwnStreams", "RouteSession", "TlsGreeting",
+        "WebSocketOptions",
     ];
 
     private static readonly string[] Reloaded = [.. ((IOptionNames)RootSchema.Root).All.SelectMany(static option => option.ReloadedProperties)
