@@ -112,9 +112,10 @@ public sealed class GoodbyeTests(SharedServer server)
     [Theory, InlineData(1), InlineData(1030), Trait("Stage", "extended")]
     public async Task Messages_of_qos_0_on_the_topic_of_a_will_push_out_none_of_qos_1_and_heartbeats_are_not_stored(int alarmCount)
     {
-        var limit = alarmCount + 70;
+        const int Room = 70;
+        var limit = alarmCount + Room;
         await using var own = new MqttServer { MoreMqtt = $"max_waiting: {limit}" };
-        Hello[] away = [Hello.Lasting(), Hello.Lasting(), Hello.Lasting()];
+        Hello[] away = [Hello.Lasting(), Hello.Lasting(), Hello.Lasting(), Hello.Lasting()];
         foreach (var (place, hello) in away.Index())
         {
             using var first = await ConnectAsync(await own.GetPortAsync(), hello);
@@ -130,16 +131,27 @@ public sealed class GoodbyeTests(SharedServer server)
             await device.PublishAsync("0/state", payload, qos: 0);
         }
 
-        foreach (var place in (int[])[1, 2])
-        {
-            await PublishAsync($"{place}", limit + 1);
-            await (await own.GetAsync()).WaitForLogAsync($"{away[place].Id}\" in account $G has more than {limit}");
-        }
+        var process = await own.GetAsync();
+        await OverfillAsync(1);
+        var file = process.Launch.Flags.Single(static flag => flag.EndsWith(".conf", StringComparison.Ordinal));
+        var former = await File.ReadAllTextAsync(file);
+        await File.WriteAllTextAsync(file, former.Replace($"max_waiting: {limit}", $"max_waiting: {limit += Room}", StringComparison.Ordinal));
+        process.Reload();
+        await process.WaitForLogAsync("Reloaded server configuration");
+        await PublishAsync("0/alarm", Room + 1);
+        await OverfillAsync(2);
+        await OverfillAsync(3);
 
         using var back = await ConnectAsync(own.Port, away[0]);
-        foreach (var payload in Enumerable.Repeat("alarm", alarmCount).Concat(states))
+        foreach (var payload in Enumerable.Repeat("alarm", alarmCount).Concat(states).Concat(Enumerable.Repeat("alarm", Room + 1)))
         {
             Assert.Equal(payload, await back.TakeAsync());
+        }
+
+        async Task OverfillAsync(int place)
+        {
+            await PublishAsync($"{place}", limit + 1);
+            await process.WaitForLogAsync($"{away[place].Id}\" in account $G has more than {limit}");
         }
 
         async Task PublishAsync(string topic, int count)

@@ -29,6 +29,7 @@ internal sealed partial class Sweeper
     private readonly Queue<ulong> _ordered = new();
 
     private ulong _orderedTo;
+    private long _mostOrdered;
 
     /// <summary>Whether this sweep has seen a topic in the log that begins with "$".</summary>
     private bool _hasDollarTopics;
@@ -96,6 +97,13 @@ internal sealed partial class Sweeper
     private async Task<Predicate<StoredMessage>?> WithOrderedAsync(Entry entry, ulong end, Predicate<StoredMessage>? isUnwanted)
     {
         var most = settings.Options.Mqtt.MaxWaiting / OrderedShare;
+        if (most != _mostOrdered)
+        {
+            // A reload has changed the limit.
+            (_mostOrdered, _orderedTo) = (most, 0);
+            _ordered.Clear();
+        }
+
         while (_orderedTo < end && await stores.Log.Stream.ScanAsync([], _orderedTo, PageLength) is { Messages: [.., var last] } page)
         {
             foreach (var message in page.Messages.Where(static message => MqttHeaders.IsOrdered(message.Headers)))
