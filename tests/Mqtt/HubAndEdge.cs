@@ -35,10 +35,13 @@ internal sealed class Edge(int leafPort) : RunningServer
 
     public string MoreLeaves { get; init; } = "";
 
+    public string MoreMqtt { get; init; } = "";
+
     protected override string Configuration => $$"""
         server_name: "{{Name}}"
         {{More}}
-        mqtt { listen: "127.0.0.1:{{Port}}", js_domain: hub }
+        mqtt { listen: "127.0.0.1:{{Port}}", js_domain: hub
+        {{MoreMqtt}} }
         leafnodes { {{(IsDialed ? Hub.ListenAt(leafPort) : $"remotes: [ {Remotes} ]")}}
         {{MoreLeaves}} }
         """;

@@ -30,6 +30,52 @@ public sealed class LeafCopyTests
         Assert.Equal(("namesake", "largest"), (await far.TakeAsync(), (await far.TakeAsync()).TrimEnd()));
     }
 
+    /// <summary>The copy has a longer name for each such property. A server that gets too much closes the leaf connection.</summary>
+    [Fact]
+    public async Task A_message_whose_copy_would_be_too_large_for_its_properties_is_refused()
+    {
+        await using var hub = new MqttServer { More = $"max_payload: 10000\nleafnodes {{ {Hub.ListenAt(_leafPort)} }}" };
+        await using var edge = new MqttServer { More = $"max_payload: 10000\nleafnodes {{ remotes: [ {{ url: \"nats://127.0.0.1:{_leafPort}\" }} ] }}" };
+        using var far = await ConnectAsync(await hub.GetPortAsync(), Hello.Lasting());
+        await far.SubscribeAsync("t", 1);
+        using var near = await ConnectAsync(await edge.GetPortAsync(), version: 5);
+        await WaitForInterestAsync(await edge.GetAsync(), await hub.GetAsync());
+
+        // As headers they take 1,100 bytes, and 1,700 in the copy.
+        byte[] properties = [.. Enumerable.Repeat<byte[]>([0x26, .. Text("Nats-X"), .. Text("v")], 100).SelectMany(static one => one)];
+        Assert.Equal(0x83, await near.PublishAsync("t", "too large".PadRight(8500), properties: properties));
+        Assert.Equal(0, await near.PublishAsync("t", "fits".PadRight(8200), properties: properties));
+        Assert.Equal("fits", (await far.TakeAsync()).TrimEnd());
+    }
+
+    [Fact]
+    public async Task A_leaf_that_has_not_reached_its_hub_keeps_copies_up_to_a_quarter_of_max_pending()
+    {
+        var port = FreePort.Find();
+        await using var hub = new Hub(_leafPort);
+        await using var edge = new Edge(_leafPort) { More = "max_pending: 4MB", MoreLeaves = Hub.ListenAt(port) };
+        await using var other = new MqttServer { More = $"leafnodes {{ remotes: [ {{ url: \"nats://127.0.0.1:{port}\" }} ] }}" };
+        var (center, hello) = (await hub.GetAsync(), Hello.Lasting());
+        using var first = await edge.ConnectAsync(hello);
+        await first.SubscribeAsync("t", 1);
+        await first.DisconnectAsync();
+        center.Freeze();
+        var leaf = await edge.KillAndRestartAsync();
+        using var publisher = await ConnectAsync(await other.GetPortAsync());
+        await WaitForInterestAsync(await other.GetAsync(), leaf);
+        for (var number = 0; number < 5; number++)
+        {
+            await publisher.PublishAsync("t", $"{number}".PadRight(400_000));
+        }
+
+        await WaitForInterestAsync(await other.GetAsync(), leaf);
+        center.Thaw();
+        await leaf.WaitForLogAsync("3 messages of leaves or regions miss the MQTT sessions");
+        using var back = await edge.ConnectAsync(hello);
+        await publisher.PublishAsync("t", "later");
+        Assert.Equal(("0", "1", "later"), ((await back.TakeAsync()).TrimEnd(), (await back.TakeAsync()).TrimEnd(), await back.TakeAsync()));
+    }
+
     /// <summary>The leaf asks its hub for the streams only once a second.</summary>
     [Theory, InlineData(true), InlineData(false)]
     public async Task A_session_gets_the_first_message_after_its_leaf_has_started_again(bool isFromHub)

@@ -1,4 +1,5 @@
 using Bayou.TestKit;
+using Bayou.TestKit.Nats;
 using NATS.Net;
 using Xunit;
 using static Bayou.MqttTests.Wire;
@@ -33,6 +34,42 @@ public sealed class SweepTests
         Assert.InRange(await server.ReadMetricAsync(Syncs) - syncs, 0, Count / 20);
         using var second = await ConnectAsync(server.Port, hello);
         Assert.Equal("open", await second.TakeAsync());
+    }
+
+    /// <summary>Each session takes several requests to the hub, so over this line one sweep takes a minute for all.</summary>
+    [Fact]
+    public async Task A_will_after_a_crash_does_not_wait_until_all_sessions_are_cut_to_max_waiting()
+    {
+        const int Count = 100;
+        const string Cut = "dropped the oldest";
+        var leafPort = FreePort.Find();
+        await using var hub = new Hub(leafPort);
+        using var line = new TestKit.Wire(leafPort);
+        await using var edge = new Edge(line.Port) { MoreMqtt = "max_waiting: 10" };
+        await using var watcher = await NatsConnection.ConnectAsync((await hub.GetAsync()).Port);
+        var wills = watcher.Subscribe("state");
+        using var device = await edge.ConnectAsync(new Hello { WillTopic = "state" });
+        await Task.WhenAll(Enumerable.Range(0, Count).Select(async _ =>
+        {
+            using var away = await edge.ConnectAsync(Hello.Lasting());
+            await away.SubscribeAsync("news", 1);
+            await away.DisconnectAsync();
+        }));
+        for (var number = 0; number < 10; number++)
+        {
+            await device.PublishAsync("news", new string('n', 1000));
+        }
+
+        line.BytesPerSecond = 30_000;
+        await device.PublishAsync("news", "one too many");
+        var server = await edge.KillAndRestartAsync();
+        Assert.NotNull(await wills.NextOrNullAsync(Timeouts.Long));
+        Assert.InRange(server.Log.AsSpan().Count(Cut), 0, Count / 2);
+
+        // The log shrinks only when the last session is cut.
+        line.BytesPerSecond = int.MaxValue;
+        await using var nats = PatientNats.Open((await hub.GetAsync()).Port);
+        await Eventually.HoldsAsync(async () => await CountAsync(nats, "$MQTT_log_shop%2E1") == 9);
     }
 
     [Fact]

@@ -11,8 +11,6 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// <summary>MQTT in one account on this server, from the moment that its streams are known until they, the account or the server end. Any thread.</summary>
 internal sealed partial class MqttAccount : IDisposable
 {
-    private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(2.5);
-
     /// <summary>Failed sweeps in a row after which the failure is logged: more than a failover takes.</summary>
     private const int QuietFailures = 5;
 
@@ -111,7 +109,7 @@ internal sealed partial class MqttAccount : IDisposable
                 }
             }
 
-            await Task.Delay(SweepInterval, _services.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Sweeper.Interval, _services.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

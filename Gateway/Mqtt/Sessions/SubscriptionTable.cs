@@ -20,8 +20,6 @@ internal sealed class SubscriptionTable(bool measures = false)
     private int _noLocalCount;
     private long _lastOrder;
 
-    public int Count => _all.Count;
-
     /// <summary>The subscriptions that the client has made, which its inbox is not.</summary>
     public int FilterCount { get; private set; }
 

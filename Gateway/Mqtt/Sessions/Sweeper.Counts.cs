@@ -117,6 +117,7 @@ internal sealed partial class Sweeper
             }
 
             _orderedTo = last.Sequence;
+            await TendIfDueAsync();
         }
 
         return _ordered.Count > most && _ordered.Peek() > entry.Floor
@@ -214,6 +215,7 @@ internal sealed partial class Sweeper
             }
 
             after = end.Sequence;
+            await TendIfDueAsync();
         }
 
         return (count, last);

@@ -17,6 +17,9 @@ namespace Bayou.Gateway.Mqtt.Sessions;
 /// </summary>
 internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners, SharedSubscriptions shares, CurrentSettings settings, ILogger logger)
 {
+    /// <summary>The pause between two sweeps.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromSeconds(2.5);
+
     /// <summary>Sweeps in a row in which a server must be out of reach. A route that is made again takes less.</summary>
     private const int LostSweeps = 3;
 
@@ -34,7 +37,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     /// <summary>A will waits for room no longer, since the sessions that keep such wills use up the reserve of a full account.</summary>
     private const uint LongestOwedSeconds = 86_400;
 
-    /// <summary>After this time a sweep leaves further subjects to the next, so that wills are not held up.</summary>
+    /// <summary>After this time a sweep leaves further subjects to the next, so that sessions are held to their limit meanwhile.</summary>
     private static readonly TimeSpan PurgeTime = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<string, Entry> _sessions = new(StringComparer.Ordinal);
@@ -55,6 +58,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     private Dictionary<string, ulong> _purged = [];
 
     private int _sweepCount;
+    private long _tendedAt;
 
     /// <summary>The sessions whose clients are away, as of the last sweep. Any thread.</summary>
     public int AwayCount { get; private set; }
@@ -65,8 +69,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     public async Task SweepAsync()
     {
         var log = await stores.Log.Stream.InspectAsync(new StreamQuestion());
-        await FollowSessionsAsync();
-        await TendSessionsAsync();
+        await TendAsync();
         await RemoveListsAsync();
         if (++_sweepCount % RecountSweeps == 0 && await stores.Sessions.CountAsync() < _sessions.Count + _lists.Count)
         {
@@ -78,14 +81,35 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         }
 
         // Trim only to the end that the previous sweep has seen: a subscription that is not saved yet may need newer messages.
-        var (end, version) = (_ends.Last, _version);
+        var (end, version, tendedAt) = (_ends.Last, _version, _tendedAt);
         LogCount = log.Messages;
         if (log.Messages > 0 && _trimmed != (end, version))
         {
-            _trimmed = await TrimAsync(log.FirstSequence, end) ? (end, version) : default;
+            // A session that expires meanwhile leaves messages for the next sweep.
+            _trimmed = await TrimAsync(log.FirstSequence, end) && tendedAt == _tendedAt ? (end, version) : default;
         }
 
         _ends = (end, log.LastSequence);
+    }
+
+    private async Task TendAsync()
+    {
+        await FollowSessionsAsync();
+        await TendSessionsAsync();
+        _tendedAt = stores.Time.GetTimestamp();
+    }
+
+    /// <summary>
+    /// The work on a long log, or for many sessions, can take minutes. Wills and roll calls must not wait for that, so each of its loops calls this. It may
+    /// replace any <see cref="Entry"/>.
+    /// </summary>
+    private async Task TendIfDueAsync()
+    {
+        if (stores.Time.GetElapsedTime(_tendedAt) >= Interval)
+        {
+            shares.Tend();
+            await TendAsync();
+        }
     }
 
     private async Task FollowSessionsAsync()
@@ -99,9 +123,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             {
                 var former = Forget(session.Key);
                 var entry = _sessions[session.Key] = new Entry(session with { Record = session.Record!.In(stores.Log.Id) });
-                entry.Stall = former is not null && former.Progress == entry.Progress ? former.Stall : null;
-                entry.NewestSince = former?.Floor == entry.Floor ? former.NewestSince : null;
-                (entry.Backlog, entry.Respite, entry.OverInSweep) = (former?.Backlog, former?.Respite, former?.OverInSweep);
+                former?.PassOn(entry);
                 Array.ForEach(entry.Patterns, pattern => _index.Add(pattern, entry));
                 if (session.Record.Server != owners.Server && owners.Find(session.Key) is { Version: > 0 } owner && owner.Version < session.Version)
                 {
@@ -307,6 +329,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         {
             foreach (var filters in group.Select(static subject => subject.Name).Chunk(PageLength))
             {
+                await TendIfDueAsync();
                 var page = await stores.Log.Stream.ReadNextAsync(filters, group.Key, count: 1);
                 keep = Math.Min(keep, page.Messages is [var oldest, ..] ? oldest.Sequence : keep);
             }
@@ -320,9 +343,14 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         // Cutting the beginning is much cheaper, so subjects are purged one by one only once a message has held the log for a whole sweep.
         var behind = subjects.FindAll(subject => subject.Floor >= keep);
         var isDone = (behind.Count == 0 || keep <= _ends.Former) && await PurgeSubjectsAsync(behind);
-        foreach (var (entry, _) in loads.Where(load => load.Value > settings.Options.Mqtt.MaxWaiting))
+        foreach (var (key, _) in loads.Where(load => load.Value > settings.Options.Mqtt.MaxWaiting))
         {
-            isDone &= await LimitAsync(entry);
+            await TendIfDueAsync();
+            if (_sessions.TryGetValue(key, out var entry))
+            {
+                isDone &= await LimitAsync(entry);
+                entry.PassOn(_sessions.GetValueOrDefault(key, entry));
+            }
         }
 
         return isDone;
@@ -342,6 +370,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
                 return false;
             }
 
+            await TendIfDueAsync();
             var purges = Array.ConvertAll(page, static subject => new SubjectPurge(subject.Name, subject.Floor + 1));
             await stores.Log.Stream.PurgeAsync(new StreamPurge(purges[0].Subject, purges[0].Before) { Others = purges[1..] });
             Array.ForEach(page, subject => _purged[subject.Name] = subject.Floor);
@@ -351,9 +380,9 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
     }
 
     /// <summary>The subjects of the log, and for each session the number of messages that it may be waiting for at most.</summary>
-    private async Task<(List<LogSubject> Subjects, Dictionary<Entry, long> Loads)> ListSubjectsAsync(ulong end)
+    private async Task<(List<LogSubject> Subjects, Dictionary<string, long> Loads)> ListSubjectsAsync(ulong end)
     {
-        var (subjects, loads, found) = (new List<LogSubject>(), new Dictionary<Entry, long>(), new List<Entry>());
+        var (subjects, loads, found) = (new List<LogSubject>(), new Dictionary<string, long>(StringComparer.Ordinal), new List<Entry>());
         for (string? behind = null; ;)
         {
             var page = await stores.Log.Stream.InspectAsync(new StreamQuestion(">", Behind: behind));
@@ -361,7 +390,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             {
                 TopicFilter.FindMatches(_index, name, found);
                 subjects.Add(new LogSubject(name, count, Math.Min(end, found.Min(static entry => (ulong?)entry.Floor) ?? end)));
-                found.ForEach(entry => loads[entry] = loads.GetValueOrDefault(entry) + count);
+                found.ForEach(entry => loads[entry.Session.Key] = loads.GetValueOrDefault(entry.Session.Key) + count);
                 found.Clear();
             }
 
@@ -371,6 +400,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             }
 
             behind = subjects[^1].Name;
+            await TendIfDueAsync();
         }
     }
 
@@ -430,5 +460,13 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
         /// <summary>How far the session had come when a sweep first counted the messages that have passed this <see cref="Floor"/>; null until then.</summary>
         public ulong? NewestSince { get; set; }
+
+        /// <summary>Gives a later version of the session what sweeps have found out, as far as that still holds.</summary>
+        public void PassOn(Entry later)
+        {
+            later.Stall = later.Progress == Progress ? Stall : null;
+            later.NewestSince = later.Floor == Floor ? NewestSince : null;
+            (later.Backlog, later.Respite, later.OverInSweep) = (Backlog, Respite, OverInSweep);
+        }
     }
 }

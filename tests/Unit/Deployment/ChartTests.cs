@@ -58,6 +58,21 @@ public sealed class ChartTests
         static IEnumerable<string> Alerts(YamlFile rules) => rules["groups"].Items.Single()["rules"].Items.Select(static rule => rule["expr"].Text);
     }
 
+    /// <summary>An alert on a page that nobody scrapes never fires.</summary>
+    [Fact]
+    public async Task Monitors_ScrapeWhatTheComposeFileDoes_AndTheClusterOnce()
+    {
+        var endpoints = YamlFile.ReadAll(await HelmAsync("template", "--set", Everything)).First(static one => one["kind"].Text == "PodMonitor")
+            ["spec"]["podMetricsEndpoints"].Items.ToList();
+        Assert.Equal(
+            YamlFile.ReadAll(SourceTree.Read("deploy/compose/prometheus.yml"))[0]["scrape_configs"].Items
+                .Select(static job => (job["metrics_path"].Text, job["job_name"].Text, job["static_configs"].Items.Single()["targets"].Texts.Count() == 1)),
+            endpoints.Select(static one => (
+                one["path"].Text,
+                one["relabelings"].Items.Single(static rule => rule["targetLabel"].Text == "job")["replacement"].Text,
+                one["relabelings"].Items.Any(static rule => rule["action"].Text == "keep"))));
+    }
+
     private static void AssertRestricted(List<object> objects)
     {
         List<V1PodTemplateSpec> pods =

@@ -61,11 +61,11 @@ public sealed partial class ConstantTimeTests
             AccountCopies.Pause AccountStreams.ViewLife BackupMoment.AbsenceCheckInterval BackupPins.CheckInterval ChannelCensus.LongestRest
             ChannelCompaction.CompactionPause CompactionRun.Pause ConsumerDelivery.HandOverPause ConsumerDelivery.TidyPause ConsumerRequests.ConfigLife
             DeadLetters.ReportPause DeliveryDelay.RepairPause FormationDriver.DismissalPause HandoverQueue.Interval JetStreamMetrics.ShortestBlock
-            JournalRest.Period LiveStreamMigrationFinish.Pause MirrorChecks.Life MqttAccount.SweepInterval MqttGateway.Pause ProgressReporter.Delay
+            JournalRest.Period LiveStreamMigrationFinish.Pause MirrorChecks.Life MqttGateway.Pause ProgressReporter.Delay
             ProgressReporter.RemovalDelay PublishBacklog.WarningInterval QuotaTrackers.Interval ReplicaHost.LateReportPause ReplicaHost.SealDelay
             Session.SaveDelay StreamSnapshots.Pause StreamTimers.RetryPause SuperCluster.Interval Sweeper.PurgeTime TimerTurns.ExpiryGrace
             PublishAdmission.RefusalMemory ReplicaReader.SetAsideMemory TimerTurns.LongestSleep Troubles.UsualBackupAge UpstreamFeed.AheadMargin
-            PassedPulls.RoutinePause PassedPulls.Tick
+            PassedPulls.RoutinePause PassedPulls.Tick Sweeper.Interval
             """,
     };
 

@@ -31,6 +31,16 @@ public sealed partial class DocumentTests
         SourceTree.Files(".md").Where(static path => path.StartsWith("docs/", StringComparison.Ordinal) && path != "docs/README.md")
             .Except(Links("docs/README.md").Select(static link => $"docs/{link}")));
 
+    /// <summary>Otherwise a reader whose port is taken waits for ever, behind the message that says so.</summary>
+    [Fact]
+    public void WaitForAServerThatWasJustStarted_EndsWithThatServer()
+    {
+        var waits = SourceTree.Files(".md")
+            .SelectMany(static document => WaitForStart().Matches(SourceTree.Read(document)).Select(match => $"{document}: {match.Value}")).ToList();
+        Assert.NotEmpty(waits);
+        Assert.All(waits, static wait => Assert.EndsWith("|| ! kill -0 $!;", wait, StringComparison.Ordinal));
+    }
+
     [Fact]
     public void CommandsOfTheReadme_AreThere()
     {
@@ -67,6 +77,9 @@ public sealed partial class DocumentTests
 
     [GeneratedRegex(@"\]\((?<target>[^)\s]+)\)", RegexOptions.None, 1000)]
     private static partial Regex Link();
+
+    [GeneratedRegex(@"&\suntil curl \S+ \S+/(?:healthz|readyz)[^;\n]*;", RegexOptions.None, 1000)]
+    private static partial Regex WaitForStart();
 
     [GeneratedRegex(@"`(?<code>[A-Za-z.][\w./-]*)`", RegexOptions.None, 1000)]
     private static partial Regex CodeSpan();
