@@ -27,6 +27,8 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
     /// <summary>For each account, the timestamp of the last try to create its streams.</summary>
     private readonly ConcurrentDictionary<Account, long> _tried = new();
 
+    private bool _hasLoggedTooEarly;
+
     /// <summary>After a try to create an account's streams, retained messages of NATS clients do not wait for another for this long.</summary>
     private TimeSpan CreationPause => CallTimes.Of(time).JobPause * 10;
 
@@ -79,6 +81,11 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
         if (accounts.FindQuickly(publisher.Account) is not { } account)
         {
             LogNotStored(logger, publisher);
+            if (accounts.MayHaveStreams(publisher.Account) && accounts.IsUnknown(publisher.Account) && !Interlocked.Exchange(ref _hasLoggedTooEarly, true))
+            {
+                LogTooEarly(logger, publisher);
+            }
+
             return null;
         }
 
@@ -177,6 +184,10 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
     [LoggerMessage(3428, LogLevel.Warning, "Messages for MQTT clients in account {Account} are not retained: {Reason}")]
     private static partial void LogNotRetained(ILogger logger, string account, string reason);
 
-    [LoggerMessage(3421, LogLevel.Debug, "{Connection} - A message for MQTT clients is not stored: none has connected to the account yet, or its hub is away")]
+    [LoggerMessage(3421, LogLevel.Debug, "{Connection} - A message for MQTT clients is not stored: the account has no streams for MQTT, or none in reach")]
     private static partial void LogNotStored(ILogger logger, ClientConnection connection);
+
+    [LoggerMessage(3471, LogLevel.Warning,
+        "{Connection} - Messages of NATS clients are not stored for MQTT sessions until this server has reached its cluster or hub")]
+    private static partial void LogTooEarly(ILogger logger, ClientConnection connection);
 }

@@ -14,6 +14,12 @@ public sealed class BadInputTests(SharedServer server)
     {
         ["not UTF-8: v3 1.5.3-1 3.3.2-1; v5 1.5.4-1 3.3.2-1"] = (Packet(0x30, [.. NoText, 0]), 0x81),
         ["null character: v3 1.5.3-2 4.7.3-2; v5 1.5.4-2 4.7.3-2"] = (Packet(0x30, [.. Text("a\0b"), 0]), 0x81),
+        ["control character in a topic"] = (Packet(0x30, [.. Text("a\r"), 0]), 0x81),
+        ["non-character in a topic"] = (Packet(0x30, [.. Text("a\uFFFF"), 0]), 0x81),
+        ["5: line end in a user property"] = (Packet(0x30, [.. Text("a"), .. Sized([0x26, .. Text("k"), .. Text("v\r\nNats-Rollup: all")])]), 0x81),
+        ["5: control character in its name"] = (Packet(0x30, [.. Text("a"), .. Sized([0x26, .. Text("k\u0085"), .. Text("v")])]), 0x81),
+        ["5: control character in a response topic"] = (Packet(0x30, [.. Text("a"), .. Sized([0x08, .. Text("r\t")])]), 0x81),
+        ["5: control character in a content type"] = (Packet(0x30, [.. Text("a"), .. Sized([0x03, .. Text("t\n")])]), 0x81),
         ["flags of PUBREL: v3 2.2.2-2 3.6.1-1; v5 3.6.1-1"] = (Packet(0x60, Two(1)), 0x81),
         ["flags of SUBSCRIBE: v3 3.8.1-1; v5 3.8.1-1"] = (Packet(0x80, [.. Two(1), 0, .. Text("a"), 0]), 0x81),
         ["flags of UNSUBSCRIBE: v3 3.10.1-1; v5 3.10.1-1"] = (Packet(0xA0, [.. Two(1), 0, .. Text("a")]), 0x81),
@@ -68,6 +74,7 @@ public sealed class BadInputTests(SharedServer server)
         ["name of the protocol: v3 3.1.2-1; v5 3.1.2-1"] = Packet(0x10, [.. Text("HTTP"), 4, 2, 0, 0, .. Text("a")]),
         ["password without a user: v3 3.1.2-22"] = Packet(0x10, [.. Text("MQTT"), 4, 0x42, 0, 0, .. Text("a"), .. Text("password")]),
         ["wildcard in a will's topic: v3 3.2.2-6"] = new Hello { WillTopic = "#" }.Encode(),
+        ["control character in a will's topic"] = new Hello { WillTopic = "a\n" }.Encode(),
         ["a will of version 5 without a topic"] = new Hello(5) { WillTopic = "" }.Encode(),
     };
 

@@ -76,6 +76,16 @@ public sealed class LeafCopyTests
         Assert.Equal(("0", "1", "later"), ((await back.TakeAsync()).TrimEnd(), (await back.TakeAsync()).TrimEnd(), await back.TakeAsync()));
     }
 
+    [Fact]
+    public async Task A_leaf_that_has_never_reached_its_hub_warns_of_messages_that_it_cannot_store()
+    {
+        await using var edge = new Edge(_leafPort);
+        var leaf = await edge.GetAsync();
+        await using var nats = PatientNats.Open(leaf.Port);
+        await nats.PublishAsync("t", "early", headers: new() { ["Nmqtt-Qos"] = "1" });
+        await leaf.WaitForLogAsync("not stored for MQTT sessions until this server has reached its cluster or hub");
+    }
+
     /// <summary>The leaf asks its hub for the streams only once a second.</summary>
     [Theory, InlineData(true), InlineData(false)]
     public async Task A_session_gets_the_first_message_after_its_leaf_has_started_again(bool isFromHub)

@@ -70,7 +70,7 @@ internal sealed class ConnectPacket
             SessionExpiry = isVersion5 || isClean ? 0 : uint.MaxValue,
             ClientId = reader.ReadString(),
             Will = !hasWill ? null : new WillPacket(
-                reader.ReadProperties(isVersion5).ToArray(), reader.ReadText().ToArray(), reader.ReadBinary().ToArray(), willQos, isWillRetained),
+                reader.ReadProperties(isVersion5).ToArray(), reader.ReadTopic().ToArray(), reader.ReadBinary().ToArray(), willQos, isWillRetained),
             User = hasUser ? reader.ReadString() : null,
             Password = hasPassword ? Encoding.UTF8.GetString(reader.ReadBinary()) : null,
         };
@@ -120,7 +120,7 @@ internal readonly ref struct PublishPacket
         }
 
         var reader = new PacketReader(body);
-        Topic = reader.ReadText();
+        Topic = reader.ReadTopic();
         Id = Qos > 0 ? reader.ReadPacketId() : default;
         Properties = reader.ReadProperties(isVersion5);
         Payload = reader.Rest;

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -13,9 +14,29 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
     /// <summary>The bytes that have not been read.</summary>
     public ReadOnlySpan<byte> Rest { get; private set; } = body;
 
-    /// <summary>Whether bytes are a text of MQTT: UTF-8 without a null character. Most are ASCII, which one search shows.</summary>
-    public static bool IsText(ReadOnlySpan<byte> bytes) =>
-        bytes.Length <= ushort.MaxValue && (!bytes.ContainsAnyExceptInRange((byte)1, (byte)0x7F) || (!bytes.Contains((byte)0) && Utf8.IsValid(bytes)));
+    /// <summary>
+    /// Whether bytes are a text that may be passed on. The standard lets a client close its connection at a control character or a non-character, as those of
+    /// Mosquitto do, and a lasting session would get that message first on each new one.
+    /// </summary>
+    public static bool IsPrintable(ReadOnlySpan<byte> bytes)
+    {
+        for (var rest = bytes; rest.IndexOfAnyExceptInRange((byte)' ', (byte)'~') is >= 0 and var next;)
+        {
+            if (Rune.DecodeFromUtf8(rest[next..], out var rune, out var length) != OperationStatus.Done
+                || rune.Value is < 0xA0 or (>= 0xFDD0 and <= 0xFDEF) || (rune.Value & 0xFFFE) == 0xFFFE)
+            {
+                return false;
+            }
+
+            rest = rest[(next + length)..];
+        }
+
+        return bytes.Length <= ushort.MaxValue;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static ReadOnlySpan<byte> RequirePrintable(ReadOnlySpan<byte> text) =>
+        IsPrintable(text) ? text : throw MqttException.Malformed("a topic or property is not UTF-8, or has a control character");
 
     /// <summary>Whether a text is not empty, and each of its wildcards is a whole level, <c>#</c> only the last.</summary>
     public static bool IsFilter(ReadOnlySpan<char> text)
@@ -76,6 +97,9 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
     public ReadOnlySpan<byte> ReadText() =>
         ReadBinary() is var text && IsText(text) ? text : throw MqttException.Malformed("a text is not UTF-8, or has a null character");
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public ReadOnlySpan<byte> ReadTopic() => RequirePrintable(ReadBinary());
+
     public string ReadString() => Encoding.UTF8.GetString(ReadText());
 
     public string ReadFilter() =>
@@ -91,6 +115,10 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
             throw MqttException.Malformed("a packet is longer than its fields");
         }
     }
+
+    /// <summary>Whether bytes are a text of MQTT: UTF-8 without a null character. Most are ASCII, which one search shows.</summary>
+    private static bool IsText(ReadOnlySpan<byte> bytes) =>
+        !bytes.ContainsAnyExceptInRange((byte)1, (byte)0x7F) || (!bytes.Contains((byte)0) && Utf8.IsValid(bytes));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private ReadOnlySpan<byte> Take(int count)

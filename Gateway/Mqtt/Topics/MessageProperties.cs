@@ -22,6 +22,12 @@ internal static class MessageProperties
         Span<byte> digits = stackalloc byte[10];
         for (var property = new PropertyReader(properties, allowed); property.MoveNext();)
         {
+            if (property.Kind is Property.User or Property.ContentType or Property.ResponseTopic)
+            {
+                PacketReader.RequirePrintable(property.Value);
+                PacketReader.RequirePrintable(property.Kind == Property.User ? property.Name : []);
+            }
+
             switch (property.Kind)
             {
                 case Property.TopicAlias:
@@ -140,7 +146,7 @@ internal static class MessageProperties
 
     private static void WriteText(Property kind, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, IBufferWriter<byte> properties, ref ulong written)
     {
-        if (!PacketReader.IsText(name) || !PacketReader.IsText(value))
+        if (!PacketReader.IsPrintable(name) || !PacketReader.IsPrintable(value))
         {
             return;
         }
@@ -185,8 +191,7 @@ internal static class MessageProperties
     private static bool IsOwnId(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>
         name.SequenceEqual(MqttHeaders.MessageId) && value.StartsWith(MqttHeaders.OwnIdPrefix);
 
-    private static bool IsValue(ReadOnlySpan<byte> value) =>
-        value is not ([] or [(byte)' ', ..] or [.., (byte)' ']) && !value.ContainsAnyInRange((byte)0, (byte)0x1F);
+    private static bool IsValue(ReadOnlySpan<byte> value) => value is not ([] or [(byte)' ', ..] or [.., (byte)' ']);
 }
 
 /// <summary>The properties of a message that its publisher's connection acts on; null or 0 for those that it lacks.</summary>

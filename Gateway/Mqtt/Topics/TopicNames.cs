@@ -81,7 +81,7 @@ internal static class TopicNames
         }
 
         var length = WriteUnescaped(subject, topic);
-        return subject.ContainsAny((byte)'+', (byte)'#') || !PacketReader.IsText(topic[..length]) ? 0 : length;
+        return subject.ContainsAny((byte)'+', (byte)'#') || !PacketReader.IsPrintable(topic[..length]) ? 0 : length;
     }
 
     private static int WriteUnescaped(ReadOnlySpan<byte> subject, Span<byte> topic)

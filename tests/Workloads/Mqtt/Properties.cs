@@ -20,5 +20,5 @@ internal static class Properties
         return [.. all.Where(_ => random.Chance(0.3))];
     }
 
-    private static string DrawText(Random random) => random.Pick("text/plain", "", " padded ", "line\r\nNats-Rollup: all", "°C", new string('v', 256));
+    private static string DrawText(Random random) => random.Pick("text/plain", "", " padded ", "Nats-Rollup: all", "°C", new string('v', 256));
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
@@ -9,7 +10,7 @@ namespace Bayou.Unit.Gateway.Mqtt;
 
 public sealed class TopicTests
 {
-    private static readonly string[] Pieces = ["/", "/", ".", " ", "\t", "\n", "\x7F", "*", ">", "2", "0", "A", "$", "ü"];
+    private static readonly string[] Pieces = ["/", "/", ".", " ", "\u00A0", "\U0001F600", "*", ">", "2", "0", "A", "$", "ü"];
 
     [Theory]
     [InlineData("a/b", "a.b"), InlineData("/a", "/.a"), InlineData("a/", "a./"), InlineData("a//b", "a./.b"), InlineData("/", "/./")]
@@ -30,6 +31,17 @@ public sealed class TopicTests
             Assert.True(SubjectRules.IsValidLiteral(subject), Encoding.UTF8.GetString(subject));
             Assert.Equal(topic, back[..TopicNames.WriteTopic(subject, back)]);
         }
+    }
+
+    /// <summary>The library of Mosquitto takes a packet with such a character for malformed.</summary>
+    [Theory, InlineData(0x01), InlineData(0x09), InlineData(0x7F), InlineData(0x9F), InlineData(0xFDD0), InlineData(0xFFFE), InlineData(0x10FFFF)]
+    public void ControlCharacterOfANatsClient_ReachesNoDevice(int character)
+    {
+        var text = Encoding.UTF8.GetBytes($"a{char.ConvertFromUtf32(character)}b");
+        var (subject, properties) = (TopicNames.ToSubject(text)!, new ArrayBufferWriter<byte>());
+        Assert.Equal(0, TopicNames.WriteTopic(subject, new byte[subject.Length]));
+        MessageProperties.WriteProperties([.. "NATS/1.0\r\nk: "u8, .. text, .. "\r\n\r\n"u8], replyTo: subject, age: 0, properties);
+        Assert.Equal(0, properties.WrittenCount);
     }
 
     [Theory, InlineData(65_535, 65_535), InlineData(65_536, 0)]
