@@ -11,6 +11,7 @@ internal sealed class LeaderSearch(TimeProvider time)
     private long? _serverLost;
     private bool _hasLostCall;
     private bool _hasLostConnect;
+    private bool _hasBeenRerouted;
     private Backoff? _backoff;
 
     private CallTimes Times => CallTimes.Of(time);
@@ -21,18 +22,24 @@ internal sealed class LeaderSearch(TimeProvider time)
 
     /// <summary>
     /// Notes a failed try, and says whether there is time for another. A call to a silent server fails only when that server is declared dead, which takes
-    /// seconds. So does an attempt to connect to it. The time for retries counts from then, once for each, or none would be left for the successor.
+    /// seconds. So does an attempt to connect to it, and a call that Orleans then passes to a server that does not lead. The time for retries counts from then,
+    /// once for each, or none would be left for the successor.
     /// </summary>
     public bool HasTimeAfter(Exception failure)
     {
         var now = time.GetTimestamp();
+        var wasSlow = time.GetElapsedTime(_lastFailure ?? _start, now) >= Times.RetryTime / 2;
         if (failure is SiloUnavailableException && !_hasLostCall)
         {
             (_serverLost, _hasLostCall) = (now, true);
         }
-        else if (failure is OrleansMessageRejectionException && !_hasLostConnect && time.GetElapsedTime(_lastFailure ?? _start, now) >= Times.RetryTime / 2)
+        else if (failure is OrleansMessageRejectionException && !_hasLostConnect && wasSlow)
         {
             (_serverLost, _hasLostConnect) = (now, true);
+        }
+        else if (failure is LeaderMovedException && !_hasBeenRerouted && wasSlow)
+        {
+            (_serverLost, _hasBeenRerouted) = (now, true);
         }
 
         _lastFailure = now;

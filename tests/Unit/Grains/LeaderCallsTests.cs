@@ -55,9 +55,14 @@ public sealed class LeaderCallsTests
         Assert.Equal(2, await call);
     }
 
-    /// <summary>A machine without power refuses no connection, so Orleans rejects a call only when it gives up connecting.</summary>
-    [Theory, InlineData(1, true), InlineData(2, false)]
-    public async Task CallThatHasWaitedForAConnectionInVain_GetsItsTimeAgainOnce(int silentTries, bool isAnswered)
+    /// <summary>
+    /// A machine without power refuses no connection, so Orleans rejects a call only when it gives up connecting. Or it passes the call on when that server
+    /// is declared dead, perhaps to one that does not lead.
+    /// </summary>
+    [Theory]
+    [InlineData(typeof(OrleansMessageRejectionException), 1, true), InlineData(typeof(OrleansMessageRejectionException), 2, false)]
+    [InlineData(typeof(LeaderMovedException), 1, true), InlineData(typeof(LeaderMovedException), 2, false)]
+    public async Task CallThatHasWaitedForASilentServerInVain_GetsItsTimeAgainOnce(Type failure, int silentTries, bool isAnswered)
     {
         var (time, tries) = (new FakeTimeProvider(), 0);
         var call = LeaderCalls.RetryAsync(WithoutPauses(time), TryAsync, TestContext.Current.CancellationToken);
@@ -71,7 +76,7 @@ public sealed class LeaderCallsTests
             }
 
             time.Advance(CallTimes.Default.RetryTime);
-            return Task.FromException<int>((Exception)RuntimeHelpers.GetUninitializedObject(typeof(OrleansMessageRejectionException)));
+            return Task.FromException<int>((Exception)RuntimeHelpers.GetUninitializedObject(failure));
         }
     }
 
