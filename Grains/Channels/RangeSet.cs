@@ -140,6 +140,10 @@ public sealed class RangeSet
         return index < _ranges.Count;
     }
 
+    /// <summary>The first range, or the rest of one, from a sequence on; null for none.</summary>
+    public SequenceRange? FindRangeFrom(ulong from) =>
+        FirstEndingAtOrAfter(from) is var index && index < _ranges.Count ? _ranges[index] with { First = Math.Max(from, _ranges[index].First) } : null;
+
     public bool Contains(ulong sequence)
     {
         var index = FirstEndingAtOrAfter(sequence);

@@ -53,6 +53,12 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     private PatternTree<InterestedReader>? _needs;
     private bool _isUnreadable;
 
+    /// <summary>Where the next turn goes on checking. Otherwise old messages that are queued again and again would keep newer ones from their turn.</summary>
+    private ulong _next;
+
+    /// <summary>The first unacknowledged message of the consumer whose progress is being applied, from before that. An ack of all begins at 1.</summary>
+    private ulong _openFrom;
+
     /// <summary>Whether there are messages to check. After a read failure, checking resumes when a consumer progresses or changes.</summary>
     public bool IsDue => (!_due.IsEmpty || IsLateApplied) && !_isUnreadable;
 
@@ -100,6 +106,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
     {
         if (command.Progress is { } progress)
         {
+            _openFrom = machine.Find(progress.Subscription)?.FirstUnacknowledged ?? 0;
             NoteAcknowledged(progress);
         }
         else if (command.ResetConsumer is { } reset && machine.Find(reset.Subscription) is { } moved)
@@ -159,7 +166,7 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         _isUnreadable = false;
         foreach (var range in progress.Acknowledged)
         {
-            LookAt(new SequenceRange(range.First, range.Last));
+            LookAt(new SequenceRange(Math.Max(range.First, _openFrom), range.Last));
             if (!_skipped.IsEmpty && range.First <= _skipped.Ranges[^1].Last && _consumers.GetValueOrDefault(progress.Subscription) is { } need)
             {
                 var done = new RangeSet();
@@ -212,9 +219,10 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         var removed = 0ul;
         for (var looks = 0; looks < MaxPerTurn && IsDue;)
         {
-            var range = _due.Ranges[0];
+            var range = _due.FindRangeFrom(_next) ?? _due.Ranges[0];
             var last = Math.Min(range.Last, range.First + (ulong)(MaxPerTurn - looks) - 1);
             _due.Remove(range with { Last = last });
+            _next = _due.IsEmpty ? 0 : last + 1;
             looks += (int)(last - range.First) + 1;
             for (var sequence = machine.Removed.NextOutside(Math.Max(range.First, machine.FirstSequence)); sequence <= last;
                 sequence = machine.Removed.NextOutside(sequence + 1))

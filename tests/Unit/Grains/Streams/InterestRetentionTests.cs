@@ -408,6 +408,47 @@ public sealed class InterestRetentionTests : IDisposable
         _interest = _stream.KeepByInterest();
     }
 
+    /// <summary>Otherwise acknowledged messages fill the stream, and its limit drops the backlog.</summary>
+    [Fact]
+    public void AnAckOfAll_RemovesItsMessageInOneTurn_BehindAnyBacklog()
+    {
+        var last = AddBacklog();
+        Acknowledge(2, lastSent: last, first: 1, last);
+        _stream.Publish(["jobs.b"]);
+        var progress = Progress(2, last + 1, first: 1, last + 1);
+        _interest.OnApplying(progress);
+        _stream.Apply(progress);
+        _interest.OnProgress(progress.Progress);
+        Assert.Equal((1ul, false), (_interest.RemoveDone(), _interest.IsDue));
+    }
+
+    [Fact]
+    public void AnAcknowledgedMessage_GetsItsTurn_WhileABacklogIsQueuedAgainAndAgain()
+    {
+        var last = AddBacklog() + 1;
+        _stream.Publish(["jobs.b"]);
+        _stream.Apply(Progress(2, last, first: 1, last));
+        Assert.Contains(Enumerable.Range(0, 10), _ =>
+        {
+            _interest.OnConsumersChanged();
+            return _interest.RemoveDone() == 1;
+        });
+    }
+
+    /// <summary>Lets consumer 1 have more messages than two turns check, and returns the last. Consumer 2 has none.</summary>
+    private ulong AddBacklog()
+    {
+        Lead(StreamRetention.Interest);
+        AddConsumer(1, "jobs.a");
+        AddConsumer(2, "jobs.b");
+        for (var batch = 0; batch < 250; batch++)
+        {
+            _stream.Publish([.. Enumerable.Repeat("jobs.a", 100)]);
+        }
+
+        return _stream.Machine.LastSequence;
+    }
+
     private void AddConsumer(ulong number, string filter)
     {
         _stream.Apply(new ChannelCommand
