@@ -43,6 +43,9 @@ internal static partial class SettingsCodec
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartProgress))]
     public static partial ConsumerSettings ToSettings(ConsumerConfig config, string name, string stream, long created);
 
+    /// <summary>Whether a new consumer keeps its position only at the leader, as ordered consumers ask for.</summary>
+    public static bool IsVolatile(ConsumerConfig config) => config is { DurableName: null, AckPolicy: AckPolicy.None, MemoryStorage: true, Replicas: <= 1 };
+
     private static string[] FiltersOf(IReadOnlyList<string> filters) => [.. filters.Where(static filter => filter != ChannelPattern.All)];
 
     private static ConsumerAcks AcksOf(AckPolicy policy) =>
@@ -80,8 +83,6 @@ internal static partial class SettingsCodec
     private static PullPriority PriorityOf(PullPriority? priority) => priority ?? PullPriority.None;
 
     private static TimeSpan AckWaitOf(ConsumerConfig config) => config.AckPolicy == AckPolicy.FlowControl ? NoRedelivery : config.AckWait;
-
-    private static bool IsVolatile(ConsumerConfig config) => config is { DurableName: null, AckPolicy: AckPolicy.None, MemoryStorage: true };
 
     private static string OrderOf(ConsumerConfig config) => ConsumerMetadata.OrderOf(config);
 

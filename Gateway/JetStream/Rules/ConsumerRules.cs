@@ -67,7 +67,7 @@ internal static class ConsumerRules
 
             // A single nats-server compares before it fills in the threshold of an ephemeral consumer, and a cluster afterwards.
             (_, ConsumerAction.Create) when !Normalise(limits.MaxReplicas == 1 ? config : stored).IsSameAs(current) => ConsumerAlreadyExists,
-            _ => CheckShare(config, stream, consumers) ?? (FindForbiddenChange(current, config) is { } reason ? ConsumerCreate(reason) : null),
+            _ => CheckShare(config, stream, consumers) ?? (FindForbiddenChange(current, config, stream) is { } why ? ConsumerCreate(why) : null),
         };
     }
 
@@ -284,7 +284,7 @@ internal static class ConsumerRules
 
     private static IReadOnlyList<string> Share(ConsumerConfig config) => config.Filters is { Count: > 0 } filters ? filters : [ChannelPattern.All];
 
-    private static string? FindForbiddenChange(ConsumerConfig current, ConsumerConfig changed) => changed switch
+    private static string? FindForbiddenChange(ConsumerConfig current, ConsumerConfig changed, StreamConfig stream) => changed switch
     {
         _ when changed.DeliverPolicy != current.DeliverPolicy => "deliver policy can not be updated",
         _ when changed.MemoryStorage != current.MemoryStorage => "storage type can not be updated",
@@ -297,6 +297,10 @@ internal static class ConsumerRules
         { IsPush: true } when !current.IsPush => "can not update pull consumer to push based",
         { IsPush: false } when current.IsPush => "can not update push consumer to pull based",
         _ when changed.MaxWaiting != current.MaxWaiting => "max waiting can not be updated",
+
+        // Its position is in no log, so it would not outlive its leader as a replicated consumer does.
+        _ when stream.Replicas > 1 && changed.Replicas != 1 && SettingsCodec.IsVolatile(current) && !SettingsCodec.IsVolatile(changed) =>
+            "an ephemeral consumer in memory without acks can not be updated to a replicated one",
         _ => null,
     };
 }

@@ -156,6 +156,24 @@ public sealed class ConsumerRulesTests
         Assert.Equal(expected, Show(Settle(Orders, consumers, fields, out var stored), stored, Usual));
     }
 
+    [Theory]
+    [InlineData(3, null, 1, true, true)]
+    [InlineData(3, null, 3, false, false)]
+    [InlineData(3, "W", 0, false, false)]
+    [InlineData(3, "W", 1, false, true)]
+    [InlineData(1, "W", 0, false, true)]
+    public void ReplicatedConsumer_IsInTheLog_AndNoWatcherBecomesOne(int streamReplicas, string? durable, int replicas, bool isVolatile, bool mayBecome)
+    {
+        var (stream, cluster) = (Orders with { Replicas = streamReplicas }, new JetStreamLimits { MaxReplicas = 3 });
+        var watcher = new ConsumerConfig { Name = "W", AckPolicy = AckPolicy.None, MemoryStorage = true };
+        var asked = watcher with { DurableName = durable, Replicas = replicas };
+        Assert.Equal(isVolatile, SettingsCodec.ToSettings(asked, "W", "S", created: 0).IsVolatile);
+
+        Assert.Null(ConsumerRules.Settle(new() { Config = watcher }, stream, NoConsumers, cluster, out var current));
+        var consumers = new Dictionary<string, ConsumerConfig> { ["W"] = current };
+        Assert.Equal(mayBecome, ConsumerRules.Settle(new() { Config = asked }, stream, consumers, cluster, out _) is null);
+    }
+
     [Fact]
     public void Action_SaysWhetherTheConsumerMayBeThere()
     {
