@@ -52,7 +52,7 @@ archive() {
   fi
   dotnet publish Silo -p:PublishProfile="$1" -p:CountsProfile="$counts" -p:RunAnalyzers=false -o "$WORK/$name" -v quiet
   [[ -z $counts ]] || try "$WORK/$name/bayou"
-  cp -r LICENSE README.md CHANGELOG.md SECURITY.md docs deploy "$WORK/$name"
+  cp -r LICENSE README.md CHANGELOG.md SECURITY.md CONTRIBUTING.md docs deploy "$WORK/$name"
   case $1 in
     win-*) (cd "$WORK" && zip -qr "$OUT/$name.zip" "$name") ;;
     *) tar -C "$WORK" -czf "$OUT/$name.tar.gz" "$name" ;;

@@ -58,7 +58,7 @@ public sealed class ChartTests
         static IEnumerable<string> Alerts(YamlFile rules) => rules["groups"].Items.Single()["rules"].Items.Select(static rule => rule["expr"].Text);
     }
 
-    /// <summary>An alert on a page that nobody scrapes never fires.</summary>
+    /// <summary>Each alert needs the scrape of its page.</summary>
     [Fact]
     public async Task Monitors_ScrapeWhatTheComposeFileDoes_AndTheClusterOnce()
     {

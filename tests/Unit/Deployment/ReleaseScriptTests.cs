@@ -50,7 +50,7 @@ public sealed class ReleaseScriptTests : IDisposable
     private async Task<(int ExitCode, string Output)> ReleaseAsync(string parts, string machine)
     {
         await CopyAsync("build/release.sh");
-        foreach (var name in "bench/Start/record.sh tools/curl LICENSE README.md SECURITY.md docs deploy artifacts/release/earlier".Split(' '))
+        foreach (var name in "bench/Start/record.sh tools/curl LICENSE README.md SECURITY.md CONTRIBUTING.md docs deploy artifacts/release/earlier".Split(' '))
         {
             await WriteAsync(name, "#!/bin/sh\n");
         }
