@@ -48,4 +48,7 @@ public interface IClientAdministration
 
     /// <summary>All clients or, with a question, those that read one consumer.</summary>
     Task<ClientCensus> ListAsync(ReaderQuestion? question = null);
+
+    /// <summary>The hubs and regions that the clients of gateway processes cannot reach.</summary>
+    Task<GatewayTroubles[]> ListGatewayTroublesAsync();
 }

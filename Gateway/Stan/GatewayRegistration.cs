@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Shared.Calls;
 using Microsoft.Extensions.Logging;
@@ -10,7 +11,7 @@ namespace Bayou.Gateway.Stan;
 /// <c>onRegained</c> is called before the registration becomes current again, since announcements may have been missed.
 /// </summary>
 internal sealed class GatewayRegistration(
-    GatewayId id, Func<IGatewayRegistryGrain> registry, Action onRegained, TimeProvider time, ILogger logger) : IDisposable
+    GatewayId id, Func<IGatewayRegistryGrain> registry, Action onRegained, TimeProvider time, ILogger logger, IGatewayTroubles? troubles = null) : IDisposable
 {
     /// <summary>Number of consecutive failures at which a warning is logged.</summary>
     private const int QuietFailures = 10;
@@ -66,7 +67,7 @@ internal sealed class GatewayRegistration(
     private async Task RegisterAsync()
     {
         var asked = time.GetTimestamp();
-        var lease = await registry().RegisterAsync(id, _gateway!);
+        var lease = await registry().RegisterAsync(id, _gateway!, troubles?.Find());
         var until = asked + (long)(lease.TotalSeconds * time.TimestampFrequency);
         lock (_gate)
         {

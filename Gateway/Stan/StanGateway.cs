@@ -9,6 +9,7 @@ using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Gateway.Stan.Wire;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Shared.Calls;
@@ -78,7 +79,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         ILogger<StanGateway> logger,
         Partition? partition = null,
         PayloadCipher? cipher = null, SuperClusterMesh? mesh = null,
-        FormerPartition? formerPartition = null)
+        FormerPartition? formerPartition = null,
+        IGatewayTroubles? troubles = null)
     {
         _partition = partition;
         _accounts = accounts;
@@ -107,7 +109,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         Id = NewId();
 
         // The grain is looked up for each call: a standalone gateway can reach no grains before it has connected to a silo.
-        _registration = new GatewayRegistration(Id, () => grains.GetGrain<IGatewayRegistryGrain>(0), ForgetSessions, time, logger);
+        _registration = new GatewayRegistration(Id, () => grains.GetGrain<IGatewayRegistryGrain>(0), ForgetSessions, time, logger, troubles);
 
         // Orleans holds observers weakly, so this field keeps ours alive.
         _observer = new GatewayObserver(Find, clients);

@@ -5,6 +5,7 @@ using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records.Encryption;
 using Microsoft.Extensions.DependencyInjection;
@@ -34,5 +35,6 @@ public static class StanServices
             provider.GetService<Partition>(),
             provider.GetService<PayloadCipher>(),
             provider.GetService<SuperClusterMesh>(),
-            provider.GetService<FormerPartition>()));
+            provider.GetService<FormerPartition>(),
+            provider.GetService<IGatewayTroubles>()));
 }

@@ -35,6 +35,19 @@ public interface IServerTroubles
     ServerTrouble[] List();
 }
 
+/// <summary>The connections of a gateway process that need attention.</summary>
+/// <param name="Name">Its server name.</param>
+/// <param name="Troubles">At least one.</param>
+[GenerateSerializer, Immutable, Alias("Bayou.GatewayTroubles")]
+public sealed record GatewayTroubles([property: Id(0)] string Name, [property: Id(1)] ServerTrouble[] Troubles);
+
+/// <summary>Only a gateway process has this service.</summary>
+public interface IGatewayTroubles
+{
+    /// <summary>Null if all is well.</summary>
+    GatewayTroubles? Find();
+}
+
 /// <summary>Bytes in a data directory.</summary>
 /// <param name="Messages">The segments with the messages, and their indexes.</param>
 /// <param name="Journal">The files through which writes pass.</param>

@@ -1,3 +1,5 @@
+using Bayou.Grains.Interfaces.Administration;
+
 namespace Bayou.Grains.Interfaces.Messages;
 
 /// <summary>The gateways that the registry knows.</summary>
@@ -7,4 +9,8 @@ namespace Bayou.Grains.Interfaces.Messages;
 /// time.
 /// </param>
 [GenerateSerializer, Immutable, Alias("Bayou.GatewayList")]
-public sealed record GatewayList([property: Id(0)] IReadOnlyList<IGatewayObserver> Gateways, [property: Id(1)] TimeSpan CompleteIn);
+public sealed record GatewayList([property: Id(0)] IReadOnlyList<IGatewayObserver> Gateways, [property: Id(1)] TimeSpan CompleteIn)
+{
+    /// <summary>The troubles of gateway processes, as of their last renewals; null from a server before 0.5.0.</summary>
+    [Id(2)] public GatewayTroubles[]? Troubles { get; init; }
+}

@@ -19,6 +19,8 @@ public sealed partial class ClientAdministration(IGrainFactory grains, GatewayDi
         return new ClientCensus(connections, [.. sessions.Keys.Except(connections.SelectMany(static client => client.Sessions))], unanswered);
     }
 
+    public async Task<GatewayTroubles[]> ListGatewayTroublesAsync() => (await grains.GetGrain<IGatewayRegistryGrain>(0).ListAsync()).Troubles ?? [];
+
     public async Task<AdminResult> CloseAsync(string serverId, ulong cid, bool dryRun)
     {
         var (answers, unanswered) = await gateways.AskAllAsync(gateway => gateway.CloseClientAsync(serverId, cid, dryRun));

@@ -1,5 +1,6 @@
 using Bayou.Grains.Gateways;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Replicas;
@@ -16,9 +17,9 @@ namespace Bayou.Grains.Sessions;
 public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sessions, TimeProvider time) : Grain, IGatewayRegistryGrain
 {
     private readonly long _begun = time.GetTimestamp();
-    private readonly Dictionary<GatewayId, (IGatewayObserver Observer, long Renewed)> _gateways = [];
+    private readonly Dictionary<GatewayId, (IGatewayObserver Observer, long Renewed, GatewayTroubles? Troubles)> _gateways = [];
 
-    public async Task<TimeSpan> RegisterAsync(GatewayId gateway, IGatewayObserver observer)
+    public async Task<TimeSpan> RegisterAsync(GatewayId gateway, IGatewayObserver observer, GatewayTroubles? troubles)
     {
         // An activation that was left behind on a silo cut off from the others must not give leases beside its successor.
         try
@@ -30,7 +31,7 @@ public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sess
             throw new LeaderMovedException("The metadata has no leader now.", exception);
         }
 
-        _gateways[gateway] = (observer, time.GetTimestamp());
+        _gateways[gateway] = (observer, time.GetTimestamp(), troubles);
         return GatewayDirectory.Lease;
     }
 
@@ -42,7 +43,7 @@ public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sess
 
     public Task<GatewayList> ListAsync()
     {
-        foreach (var (gateway, (_, renewed)) in _gateways.ToList())
+        foreach (var (gateway, (_, renewed, _)) in _gateways.ToList())
         {
             if (time.GetElapsedTime(renewed) > GatewayDirectory.Lease)
             {
@@ -50,7 +51,10 @@ public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sess
             }
         }
 
-        return Task.FromResult(new GatewayList([.. _gateways.OrderBy(pair => pair.Key.Value).Select(pair => pair.Value.Observer)], CompleteIn()));
+        return Task.FromResult(new GatewayList([.. _gateways.OrderBy(pair => pair.Key.Value).Select(pair => pair.Value.Observer)], CompleteIn())
+        {
+            Troubles = [.. _gateways.Values.Select(static one => one.Troubles).OfType<GatewayTroubles>()],
+        });
     }
 
     public async Task<Dictionary<string, string>> ListAdoptedInboxesAsync() =>

@@ -34,6 +34,7 @@ internal static class GatewayHost
     {
         var builder = CommonServices.CreateBuilder(options, configuration);
         builder.Services.AddNatsServer(options, source).AddPages(options).AddStan(options).AddJetStream(options, CommonServices.ClusterTimeout);
+        builder.Services.AddGatewayTroubles();
         var silos = new SiloAddresses();
         builder.Services.AddSingleton(silos);
         builder.Services.AddSingleton(options.Streaming);

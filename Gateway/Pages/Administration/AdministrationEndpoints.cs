@@ -24,6 +24,9 @@ public static class AdministrationEndpoints
         .AddSingleton<LocalPages>()
         .AddSingleton<IPageService>(static provider => provider.GetRequiredService<LocalPages>());
 
+    /// <summary>Lets a gateway process report its hubs and regions to the servers.</summary>
+    public static IServiceCollection AddGatewayTroubles(this IServiceCollection services) => services.AddSingleton<IGatewayTroubles, ServerTroubles>();
+
     /// <summary>Maps a route for each operation, and <c>GET /bayou/openapi.json</c>, which describes them all.</summary>
     public static IEndpointRouteBuilder MapAdministration(this IEndpointRouteBuilder endpoints)
     {

@@ -7,8 +7,8 @@ namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Pages and actions for the cluster and its groups.</summary>
 internal sealed class ClusterEndpoints(
-    IClusterAdministration administration, IChannelAdministration channels, IMessageAdministration messages, CurrentSettings settings, TimeProvider time,
-    IStreamAdministration? jetStream = null)
+    IClusterAdministration administration, IChannelAdministration channels, IMessageAdministration messages, IClientAdministration clients,
+    CurrentSettings settings, TimeProvider time, IStreamAdministration? jetStream = null)
 {
     public Task<AdminResult> TransferAsync(ActionRequest request) =>
         administration.TransferAsync(request.Group?.ToString() ?? throw AdminRefusedException.Lacks("group"), request.To, request.DryRun);
@@ -23,11 +23,11 @@ internal sealed class ClusterEndpoints(
 
     public async Task<ClusterReport> ReadClusterAsync(ClusterQuery query)
     {
-        // Both ask all servers at once, so one that is silent is waited for once.
-        var counting = channels.TryCountAsync(time);
+        // All ask at once, so a server that is silent is waited for once.
+        var (counting, asking) = (channels.TryCountAsync(time), TryAsync(clients.ListGatewayTroublesAsync));
         var cluster = await administration.DescribeAsync(withDisks: query.Disk);
         var census = await counting ?? new Census([], [cluster.NodeId]);
-        var oldest = await ReadOldestAsync(census);
+        var (oldest, gateways) = (await ReadOldestAsync(census), await asking ?? []);
         return new ClusterReport
         {
             NodeId = cluster.NodeId,
@@ -39,7 +39,7 @@ internal sealed class ClusterEndpoints(
             ZoneRisks = ZoneRisk.Of(cluster.Groups),
             Troubles =
             [
-                .. Troubles.OfCluster(cluster, census), .. Troubles.OfServers(cluster, census), .. Troubles.OfRegions(jetStream?.ListHomes() ?? []),
+                .. Troubles.OfCluster(cluster, census), .. Troubles.OfServers(cluster, census, gateways), .. Troubles.OfRegions(jetStream?.ListHomes() ?? []),
                 .. Troubles.OfReaders(census), .. Troubles.OfAbandonedJobs(census),
                 .. Troubles.OfMissingLetterStreams(census), .. Troubles.OfLetters(census, oldest),
                 .. Troubles.OfBackups(cluster, settings.Options.MaxBackupAge, time.GetUtcNow()),
@@ -74,17 +74,21 @@ internal sealed class ClusterEndpoints(
         return found.Where(static one => one.Page is { Messages: [_, ..] })
             .ToDictionary(static one => one.Name, static one => one.Page!.Messages[0], StringComparer.Ordinal);
 
-        async Task<MessagePage?> TryReadAsync(string channel)
+        Task<MessagePage?> TryReadAsync(string channel) =>
+            TryAsync(() => messages.ReadAsync(channel, new MessageSelection { From = 0, Limit = 1, MaxPayloadBytes = ContentsQuery.MaxShownBytes }));
+    }
+
+    /// <summary>Null for a call that is not answered at once. The server that fails it is listed as a trouble itself.</summary>
+    private async Task<T?> TryAsync<T>(Func<Task<T>> call)
+        where T : class?
+    {
+        try
         {
-            try
-            {
-                return await messages.ReadAsync(channel, new MessageSelection { From = 0, Limit = 1, MaxPayloadBytes = ContentsQuery.MaxShownBytes })
-                    .WaitAsync(CallTimes.Of(time).StepTimeout / 2, time);
-            }
-            catch (Exception exception) when (exception is TimeoutException || AdministrationResponder.IsOutOfReach(exception))
-            {
-                return null;
-            }
+            return await call().WaitAsync(CallTimes.Of(time).StepTimeout / 2, time);
+        }
+        catch (Exception exception) when (exception is TimeoutException || AdministrationResponder.IsOutOfReach(exception))
+        {
+            return null;
         }
     }
 

@@ -1,5 +1,6 @@
 using Bayou.Gateway.Peers.Leaves;
 using Bayou.Gateway.Peers.SuperClusters;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
@@ -10,7 +11,7 @@ namespace Bayou.Gateway.Pages.Administration;
 
 /// <summary>Lists this server's remotes without a connection, its regions out of reach, its stuck jobs, and its disk if that is full.</summary>
 /// <param name="services">Asked late, since the connections are built on the services that use this class.</param>
-internal sealed class ServerTroubles(IServiceProvider services) : IServerTroubles
+internal sealed class ServerTroubles(IServiceProvider services) : IServerTroubles, IGatewayTroubles
 {
     private const int MaxJobs = 10;
 
@@ -42,6 +43,8 @@ internal sealed class ServerTroubles(IServiceProvider services) : IServerTrouble
 
         return [.. troubles];
     }
+
+    public GatewayTroubles? Find() => List() is [_, ..] troubles ? new(services.GetRequiredService<ServerIdentity>().Name, troubles) : null;
 
     private static ServerTrouble Of(StandingJob job)
     {

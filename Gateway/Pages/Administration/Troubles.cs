@@ -76,13 +76,14 @@ internal static class Troubles
             servers is [var only] ? $"server {only} is" : $"servers {string.Join(", ", servers.Order(StringComparer.Ordinal))} are";
     }
 
-    /// <summary>A trouble that several servers have is one entry.</summary>
-    public static IEnumerable<Trouble> OfServers(ClusterSummary cluster, Census census) =>
-        from told in cluster.Troubles.OrderBy(static told => told.Node, StringComparer.Ordinal)
+    /// <summary>A trouble that several servers or gateways have is one entry.</summary>
+    public static IEnumerable<Trouble> OfServers(ClusterSummary cluster, Census census, params GatewayTroubles[] gateways) =>
+        from told in cluster.Troubles.Concat(gateways.SelectMany(static gateway => gateway.Troubles.Select(trouble => (Node: gateway.Name, Trouble: trouble))))
+            .OrderBy(static told => told.Node, StringComparer.Ordinal)
         group told.Node by told.Trouble into same
         let waiting = same.Key.Outbox is null ? 0 : census.Channels.FirstOrDefault(channel => channel.Name == same.Key.Outbox)?.Count?.Messages ?? 0
         let outbox = waiting > 0 ? $"; the outbox {same.Key.Outbox} holds {ConfigChanges.Count(waiting, "message")}" : ""
-        let servers = cluster.Silos.Count > 1 ? same.Distinct(StringComparer.Ordinal).ToList() : null
+        let servers = cluster.Silos.Count + gateways.Length > 1 ? same.Distinct(StringComparer.Ordinal).ToList() : null
         select new Trouble(same.Key.Problem + outbox, same.Key.Advice)
         {
             Servers = servers,
@@ -152,13 +153,16 @@ internal static class Troubles
 
     public static IEnumerable<Trouble> OfMissingLetterStreams(Census census)
     {
-        var streams = census.Channels.Select(static channel => channel.Stream).ToHashSet(StringComparer.Ordinal);
-        return FindWriters(census).Where(writers => writers.Key.IsConsumer && !streams.Contains(writers.Key.Box))
+        // A letter may be the only copy of its message, so the advice keeps it as safe as the original was.
+        var replicas = census.Channels.GroupBy(static channel => channel.Stream, StringComparer.Ordinal)
+            .ToDictionary(static same => same.Key, static same => same.Max(static channel => channel.Replicas), StringComparer.Ordinal);
+        return FindWriters(census).Where(writers => writers.Key.IsConsumer && !replicas.ContainsKey(writers.Key.Box))
             .OrderBy(static writers => writers.Key.Box, StringComparer.Ordinal).Take(MaxLetterBoxes)
-            .Select(static writers => (writers.Key.Box, First: writers.First(), Count: writers.Count()))
+            .Select(writers => (writers.Key.Box, First: writers.First(), Count: writers.Count(), Replicas: writers.Max(writer => replicas[writer.Stream])))
             .Select(static one => new Trouble(
                 $"there is no stream {one.Box} for the dead letters of consumer {one.First.Name} of {one.First.Stream}{More(one.Count)}",
-                $"create it with \"bayou stream add {one.Box}\", move it here if it is in another region, or give the consumer another with --dead-letters")
+                $"create it with \"bayou stream add {one.Box} --replicas {Math.Max(1, one.Replicas)} --discard new\" and a limit such as --max-bytes, "
+                    + "move it here if it is in another region, or give the consumer another with --dead-letters")
             { Page = ["consumers", one.First.Stream, one.First.Name!] });
     }
 

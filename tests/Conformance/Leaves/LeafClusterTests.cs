@@ -88,6 +88,24 @@ public sealed class LeafClusterTests : Sites
         }
     }
 
+    /// <summary>The servers have their connections, so only the clients of the gateway are cut off.</summary>
+    [Fact]
+    public async Task A_cluster_is_not_all_well_while_its_gateway_process_lacks_its_hub()
+    {
+        var (shop, gateway, hub) = (Add("BB", "shop"), Add('B', "door"), Add('n', "hub"));
+        await Task.WhenAll(shop.Select(site => site.StartAsync(site.JetStream("shop") + site.Cluster("shop", shop))));
+        await gateway.StartAsync(
+            $"{gateway.JetStream("shop")}{gateway.Cluster("shop", shop)}bayou {{ role: gateway }}\nleafnodes {{ remotes: [ {{ url: {hub.Url()} }} ] }}");
+        await Eventually.HoldsAsync(async () => await ListTroublesAsync(shop[0]) is [var only]
+            && only.GetProperty("problem").GetString()!.StartsWith("the hub ", StringComparison.Ordinal)
+            && only.GetProperty("servers").EnumerateArray().Single().GetString() == "door");
+
+        await hub.StartAsync($"leafnodes {{ {hub.Listen} }}");
+        await Eventually.HoldsAsync(async () => await ListTroublesAsync(shop[1]) is []);
+
+        static async Task<JsonElement[]> ListTroublesAsync(Site site) => [.. (await site.PageAsync("bayou/cluster")).GetProperty("troubles").EnumerateArray()];
+    }
+
     /// <summary>Publishes without waiting, and expects one answer to each message, with the sequences in order.</summary>
     private static async Task StoreAsync(NatsConnection publisher, string subject, int before)
     {

@@ -12,4 +12,6 @@ internal sealed class FakeClientAdministration : IClientAdministration
     public Task<AdminResult> CloseAsync(string serverId, ulong cid, bool dryRun) => CloseAsync($"{cid} of {serverId}", dryRun);
 
     public Task<ClientCensus> ListAsync(ReaderQuestion? question = null) => Task.FromResult(new ClientCensus([], [], 0));
+
+    public Task<GatewayTroubles[]> ListGatewayTroublesAsync() => Task.FromResult<GatewayTroubles[]>([]);
 }

@@ -130,6 +130,11 @@ public sealed class TroublesTests
         Assert.Equal("consumer shop of BILLS is stalled; so is one that is listed above", Troubles.OfReaders(census).Last().Problem);
     }
 
+    [Fact]
+    public void MissingStreamForLetters_IsToBeMadeAsSafeAsTheOriginals() => Assert.Contains(
+        "\"bayou stream add DEAD --replicas 3 --discard new\"",
+        Assert.Single(Troubles.OfMissingLetterStreams(new Census([Stream("ORDERS", 9, Shop)], []))).Advice, StringComparison.Ordinal);
+
     private static CountedChannel Stream(string name, int messages, params ReaderCount[] readers) =>
         new("*" + name, name, IsStream: true, [], 3, new ChannelCount("*" + name, messages, 0, 1, (ulong)messages, readers));
 

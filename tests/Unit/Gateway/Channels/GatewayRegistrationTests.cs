@@ -1,5 +1,6 @@
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Microsoft.Extensions.Logging.Testing;
@@ -67,7 +68,7 @@ public sealed class GatewayRegistrationTests
 
         public Task<bool> NextCallAsync() => _calls.WaitAsync(TimeSpan.FromSeconds(60), TestContext.Current.CancellationToken);
 
-        public Task<TimeSpan> RegisterAsync(GatewayId gateway, IGatewayObserver observer)
+        public Task<TimeSpan> RegisterAsync(GatewayId gateway, IGatewayObserver observer, GatewayTroubles? troubles)
         {
             var answer = IsSilent ? new TaskCompletionSource<TimeSpan>().Task
                 : Failure is null ? Task.FromResult(TimeSpan.FromSeconds(5))

@@ -105,7 +105,7 @@ public sealed class GatewayDirectoryTests
 
         public Task<GatewayList> ListAsync() => Task.FromResult(List);
 
-        public Task<TimeSpan> RegisterAsync(GatewayId gateway, IGatewayObserver observer) => throw new NotSupportedException();
+        public Task<TimeSpan> RegisterAsync(GatewayId gateway, IGatewayObserver observer, GatewayTroubles? troubles) => throw new NotSupportedException();
 
         public Task UnregisterAsync(GatewayId gateway) => throw new NotSupportedException();
 
