@@ -9,6 +9,7 @@ using Bayou.Grains.Shared.Loading;
 using Bayou.Grains.Streams;
 using Bayou.Import;
 using Bayou.Records;
+using Bayou.Records.Encryption;
 using Bayou.Storage;
 using Google.Protobuf;
 
@@ -17,10 +18,11 @@ namespace Bayou.Grains.Importing;
 /// <summary>Adds the streams of a nats-server.</summary>
 public sealed partial class ImportWriter
 {
-    /// <summary>Reads and converts the messages of a stream as <see cref="AddStreams"/> does, and writes nothing.</summary>
-    public static StreamTally Rehearse(ImportedStream stream, long now, Action<Damage> report)
+    /// <summary>Reads, converts and encrypts the messages of a stream as <see cref="AddStreams"/> does, and writes nothing.</summary>
+    public static StreamTally Rehearse(ImportedStream stream, PayloadCipher? cipher, long now, Action<Damage> report)
     {
-        var filler = new StreamFiller(store: null, group: default, stream, new RecordEncryption(cipher: null, static _ => false), FoundingIndex, Term);
+        // All that can be hidden is, so that the real stream is never larger.
+        var filler = new StreamFiller(store: null, group: default, stream, new RecordEncryption(cipher, static _ => true), FoundingIndex, Term);
         filler.Fill(now, report, static _ => { });
         return filler.Tally;
     }

@@ -37,6 +37,7 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
     private byte[] _runBuffer = [];
     private int _runLength;
     private long _found;
+    private long _foundBytes;
     private long _expired;
 
     /// <summary>The log index of the last batch.</summary>
@@ -45,6 +46,7 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
     public StreamTally Tally => new(stream, _found, _expired, _machine.MessageCount, _machine.LastSequence)
     {
         Size = ChannelSize.Of(_machine.Name, stream.Settings, _machine.Bytes),
+        FoundBytes = _foundBytes,
     };
 
     /// <summary>Writes the messages, and returns the state of the channel after them.</summary>
@@ -71,6 +73,7 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
             (in record, isGone) =>
             {
                 _found += isGone ? 0 : 1;
+                _foundBytes += isGone ? 0 : Accounting.SizeInStream(record.Subject, record.Headers, record.Payload);
                 if (Take(record, isGone, windowStart) is not RecordFault.None and var fault)
                 {
                     report(new Damage($"stream {stream.Source}", (long)record.Sequence, $"the message cannot be stored: {fault.Describe()}"));

@@ -12,4 +12,10 @@ public sealed record StreamTally(ImportedStream Stream, long Found, long Expired
 {
     /// <summary>The bytes of the new stream, as limits count them.</summary>
     public ChannelSize Size { get; init; }
+
+    /// <summary>The bytes that the same messages counted in nats-server. They grow on their way in, above all under a key.</summary>
+    public long FoundBytes { get; init; }
+
+    /// <summary>Whether the messages have grown beyond <c>max_bytes</c>, which is in force from the first start on.</summary>
+    public bool HasOutgrownLimit => Stream.Settings.MaxBytes > 0 && Size.Bytes > Math.Max(Stream.Settings.MaxBytes, FoundBytes);
 }

@@ -113,7 +113,8 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
         running.ForEach(sight => log.Warn($"{sight}. {Caution}"));
         var watched = running.Count > 0 ? [] : local;
         var before = watched.ConvertAll(static files => files.Fingerprint(withTimes: true));
-        var tallies = MakePlan(servers, occasion, cancellation).Streams.Select(stream => ImportWriter.Rehearse(stream, Now, Report)).ToList();
+        using var cipher = options.Streaming.CreateCipher();
+        var tallies = MakePlan(servers, occasion, cancellation).Streams.Select(stream => ImportWriter.Rehearse(stream, cipher, Now, Report)).ToList();
         Tell(tallies, isDryRun: true);
         StoreLimits.FindExcess(options.Gateway, tallies.ConvertAll(static tally => tally.Size)).ForEach(log.Warn);
         if (FindChanged(watched, before) is { } changed)
@@ -127,7 +128,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
     private void ReportLosses(IReadOnlyList<StreamTally> tallies)
     {
-        foreach (var loss in tallies.Select(TakeoverReport.FindLoss).OfType<string>())
+        foreach (var loss in tallies.Select(TakeoverReport.FindLoss).Concat(tallies.Select(TakeoverReport.FindOverflow)).OfType<string>())
         {
             Report(loss);
         }

@@ -64,13 +64,6 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
             if (isEncrypting && settings.MaxBytes > 0)
             {
                 notes.Add($"each encrypted message counts at least {PayloadCipher.OverheadBytes} bytes more against max_bytes");
-
-                // Payload and headers are encrypted each by itself.
-                if (stream.Messages is { } stored && stored.Bytes + (stored.Count * 2 * PayloadCipher.OverheadBytes) is var needed
-                    && (decimal)needed > settings.MaxBytes)
-                {
-                    refuse($"stream {stream} cannot be taken over: encrypted, it would drop its oldest messages. Raise its max_bytes to {needed} first");
-                }
             }
 
             _streams.Add(new ImportedStream(stream, settings, consumers)

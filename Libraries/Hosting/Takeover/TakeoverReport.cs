@@ -18,6 +18,11 @@ internal static class TakeoverReport
                 + $"{tally.Stored} up to {tally.LastSequence}";
     }
 
+    /// <summary>Says what <c>max_bytes</c> would do to the messages as they are stored; null if they fit.</summary>
+    public static string? FindOverflow(StreamTally tally) => !tally.HasOutgrownLimit ? null
+        : $"stream {tally.Stream.Source} cannot be taken over: its messages take {tally.Size.Bytes} bytes here and {tally.FoundBytes} in nats-server, so it "
+            + $"would {(tally.Stream.Settings.DiscardsNew ? "take no publishes" : "drop the oldest")}. Raise its max_bytes to {tally.Size.Bytes} first";
+
     /// <summary>The line of the report for one stream, with the reason for each difference.</summary>
     public static string Describe(StreamTally tally, bool isDryRun)
     {
@@ -28,6 +33,11 @@ internal static class TakeoverReport
             $"Stream {source}: nats-server {had}, consumers: {source.Consumers.Count}",
             $"Bayou {(isDryRun ? "would have" : "has")} {tally.Stored} up to sequence {tally.LastSequence}, consumers: {tally.Stream.Consumers.Count}",
         ];
+        if (tally is { HasOutgrownLimit: true, Stream.Settings.DiscardsNew: false })
+        {
+            parts.Add($"Bytes beyond max_bytes, for which the first start drops the oldest messages: {tally.Size.Bytes - tally.Stream.Settings.MaxBytes}");
+        }
+
         if (tally.Expired > 0)
         {
             parts.Add($"Past max_age: {tally.Expired}");

@@ -23,16 +23,45 @@ public sealed class StoreTakeoverTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
-    /// <summary>Three messages of 34 bytes, each of which may count 82 more.</summary>
-    [Fact]
-    public async Task StreamThatEncryptionWouldOverfill_IsRefusedWithTheLimitThatItNeeds()
+    /// <summary>Two messages of 34 bytes and a header. A payload grows by 41 bytes, and hidden headers by that, a name and a third.</summary>
+    [Theory]
+    [InlineData(0, 150, false)]
+    [InlineData(0, 150, true)]
+    [InlineData(1, 348, false)]
+    [InlineData(1, 348, true)]
+    [InlineData(3000, 8348, false)]
+    [InlineData(3000, 8348, true)]
+    public async Task StreamThatEncryptionWouldOverfill_IsRefusedWithTheLimitThatItNeeds(int valueBytes, int needed, bool isDryRun)
     {
-        const string Encrypting = "jetstream { key: \"a key for the new store\" }";
-        await Assert.ThrowsAsync<SourceException>(() => RunAsync(Stream(""","max_bytes":347"""), Encrypting));
-        Assert.Contains(_log, static line => line.EndsWith("Raise its max_bytes to 348 first", StringComparison.Ordinal));
+        var header = valueBytes == 0 ? "" : $"a: {new string('x', valueBytes)}";
+        await Assert.ThrowsAsync<SourceException>(() => TakeOverAsync(needed - 1));
+        Assert.Contains(_log, line => line.EndsWith($"would drop the oldest. Raise its max_bytes to {needed} first", StringComparison.Ordinal));
+        Assert.False(StagedStore.Exists(_directory.File("new")));
+        await TakeOverAsync(needed);
 
-        await RunAsync(Stream(""","max_bytes":348"""), Encrypting);
-        await RunAsync(Stream(""","max_bytes":102"""));
+        async Task TakeOverAsync(int maxBytes)
+        {
+            var files = Stream($",\"max_bytes\":{maxBytes}").With("msgs/1.blk", [.. Stored(1, 1, header: header), .. Stored(1, 2, header: header)]);
+            await using var target = isDryRun ? null : new StagedStore(_directory.File("new"));
+            await RunAsync(Save(files, "nats"), "jetstream { key: \"a key for the new store\" }", target: target);
+        }
+    }
+
+    [Fact]
+    public Task FullStream_IsTakenOverWithoutAKey() => RunAsync(Stream(""","max_bytes":102"""));
+
+    [Fact]
+    public async Task OverfilledStreamThatIsNotRefused_IsReportedWithItsLoss()
+    {
+        await RunAsync(Stream(""","max_bytes":200"""), "jetstream { key: \"a key for the new store\" }, bayou { takeover { skip_damaged: true } }");
+        Assert.Contains(_log, static line => line.EndsWith("the first start drops the oldest messages: 25", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task DryRun_CountsEncryptedMessagesAgainstTheLimitOfTheServer()
+    {
+        await RunAsync(Stream(), "jetstream { max_file_store: 200, key: \"a key for the new store\" }");
+        Assert.StartsWith("The streams take 225 bytes, and max_file_store is 200.", _log[^1], StringComparison.Ordinal);
     }
 
     /// <summary>A purge with a filter removes a whole block without a tombstone, and without a new index.</summary>
@@ -263,7 +292,8 @@ public sealed class StoreTakeoverTests : IDisposable
         return LocalFiles.Find(_directory.File(folder))!;
     }
 
-    private Task RunAsync(NatsFiles files, string settings = "jetstream {}", TakeoverOccasion occasion = TakeoverOccasion.Start, StagedStore? target = null) =>
+    private Task RunAsync(
+        IStoreFiles files, string settings = "jetstream {}", TakeoverOccasion occasion = TakeoverOccasion.Start, StagedStore? target = null) =>
         new StoreTakeover(Loading.Options(settings), new TakeoverLog(_log.Add, _log.Add))
             .RunAsync([files], target, occasion, TestContext.Current.CancellationToken);
 
