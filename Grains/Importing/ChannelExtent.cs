@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Grains.Interfaces;
 using Bayou.Import;
 using Bayou.Records;
+using Bayou.Records.Encryption;
 
 namespace Bayou.Grains.Importing;
 
@@ -25,7 +26,7 @@ public sealed record ChannelExtent
     /// <summary>Sequences of the messages that lose their reply subject, since it is too long.</summary>
     public IReadOnlyList<ulong> LostReplies { get; init; } = [];
 
-    /// <summary>Accounted size.</summary>
+    /// <summary>Accounted size in the new store. Under a key it can exceed the limit by which the range was chosen.</summary>
     public required ulong Bytes { get; init; }
 
     /// <summary>Reads the whole channel.</summary>
@@ -33,9 +34,10 @@ public sealed record ChannelExtent
     /// <param name="limits">The channel's limits.</param>
     /// <param name="now">The current time in Unix nanoseconds.</param>
     /// <param name="report">Called for data that cannot be read.</param>
-    public static ChannelExtent Measure(SourceChannel channel, ChannelLimits limits, long now, Action<Damage> report)
+    /// <param name="isEncrypting">Whether the new store has a key.</param>
+    public static ChannelExtent Measure(SourceChannel channel, ChannelLimits limits, long now, Action<Damage> report, bool isEncrypting = false)
     {
-        var window = new Window(limits);
+        var window = new Window(limits, isEncrypting);
         var nameBytes = Encoding.UTF8.GetByteCount(channel.Name);
         foreach (var place in ChannelSlot.AllOf(channel, report))
         {
@@ -52,11 +54,12 @@ public sealed record ChannelExtent
     private static ulong LastSentOf(SourceChannel channel) => channel.Subscriptions.Select(subscription => subscription.LastSent).DefaultIfEmpty().Max();
 
     /// <summary>The newest sequences, as many as the limits allow.</summary>
-    private sealed class Window(ChannelLimits limits)
+    private sealed class Window(ChannelLimits limits, bool isEncrypting)
     {
-        private readonly Queue<(long Timestamp, uint Bytes, bool IsMissing)> _places = new();
+        private readonly Queue<(long Timestamp, uint Bytes, uint StoredBytes, bool IsMissing)> _places = new();
         private readonly List<ulong> _lostReplies = [];
         private ulong _bytes;
+        private ulong _storedBytes;
         private long _missing;
 
         public ulong Last { get; private set; }
@@ -66,8 +69,11 @@ public sealed record ChannelExtent
             var message = place.Message;
             var bytes = Accounting.SizeOf(
                 message.Sequence, message.Timestamp, channelNameBytes: nameBytes, replyToBytes: message.ReplyTo.Length, payloadBytes: message.Data.Length);
-            _places.Enqueue((message.Timestamp, bytes, place.IsMissing));
+            var payloadBytes = message.Data.Length + (isEncrypting && !place.IsMissing ? PayloadCipher.OverheadBytes : 0);
+            var storedBytes = Accounting.SizeOf(message.Sequence, message.Timestamp, nameBytes, place.LosesReply ? 0 : message.ReplyTo.Length, payloadBytes);
+            _places.Enqueue((message.Timestamp, bytes, storedBytes, place.IsMissing));
             _bytes += bytes;
+            _storedBytes += storedBytes;
             _missing += place.IsMissing ? 1 : 0;
             Last = message.Sequence;
             if (place.LosesReply)
@@ -97,13 +103,14 @@ public sealed record ChannelExtent
             MessageCount = _places.Count - _missing,
             MissingCount = _missing,
             LostReplies = _lostReplies.FindAll(sequence => sequence > last - (ulong)_places.Count),
-            Bytes = _bytes,
+            Bytes = _storedBytes,
         };
 
         private void Drop()
         {
-            var (_, bytes, isMissing) = _places.Dequeue();
+            var (_, bytes, storedBytes, isMissing) = _places.Dequeue();
             _bytes -= bytes;
+            _storedBytes -= storedBytes;
             _missing -= isMissing ? 1 : 0;
         }
     }

@@ -106,6 +106,9 @@ internal static class ImportCommand
                 + "(-cid)."
         : plan.Damage.Count > 0 && !import.SkipDamaged
             ? $"The store is damaged in {plan.Damage.Count} places. Import what can be read with --skip-damaged, or mend it first."
+        : plan.Overfilled.Count > 0
+            ? "Encrypted messages are larger, so channels would drop their oldest. Raise max_bytes in the configuration first: "
+                + $"{string.Join(", ", plan.Overfilled.Select(static one => $"to {one.NeededBytes} for {one.Channel}"))}."
         : null;
 
     private static byte[] KeyOf(ImportArguments import, ConfigurationEnvironment environment) => Encoding.UTF8.GetBytes(import.KeyFile is { } file

@@ -23,6 +23,9 @@ internal sealed class ImportPlan
     /// <summary>Damage that was found.</summary>
     public IReadOnlyList<Damage> Damage { get; }
 
+    /// <summary>The channels that encryption makes larger than their <c>max_bytes</c>, each with a limit that is enough.</summary>
+    public IReadOnlyList<(string Channel, ulong NeededBytes)> Overfilled { get; private init; } = [];
+
     /// <param name="open">Opens the source; takes a callback for damage.</param>
     /// <param name="target">The options of the server that is to run on the result.</param>
     /// <param name="now">The time against which age limits are applied.</param>
@@ -31,11 +34,25 @@ internal sealed class ImportPlan
     {
         var damage = new List<Damage>();
         var store = open(damage.Add);
-        var channels = store.Channels
-            .Select(channel => (
-                channel,
-                ChannelExtent.Measure(channel, ChannelLimitsResolver.Resolve(target, channel.Name), UnixTime.ToNanoseconds(now), damage.Add)))
-            .ToList();
-        return new ImportPlan(store, channels, damage);
+        List<(SourceChannel, ChannelExtent)> channels = [];
+        List<(string, ulong)> overfilled = [];
+        foreach (var channel in store.Channels)
+        {
+            var limits = ChannelLimitsResolver.Resolve(target, channel.Name);
+            var extent = Measure(channel, limits, damage.Add);
+            channels.Add((channel, extent));
+
+            // A channel keeps its last message, whatever its size.
+            if (extent.FirstSequence < extent.LastSequence && limits.AreExceededBy(messages: 0, extent.Bytes))
+            {
+                // A higher limit brings back dropped messages that are still in the files, so it has to hold those too.
+                overfilled.Add((channel.Name, Measure(channel, limits with { MaxBytes = 0 }, static _ => { }).Bytes));
+            }
+        }
+
+        return new ImportPlan(store, channels, damage) { Overfilled = overfilled };
+
+        ChannelExtent Measure(SourceChannel channel, ChannelLimits limits, Action<Damage> report) =>
+            ChannelExtent.Measure(channel, limits, UnixTime.ToNanoseconds(now), report, isEncrypting: target.EncryptionKey.Length > 0);
     }
 }
