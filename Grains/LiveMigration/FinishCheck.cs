@@ -1,5 +1,8 @@
+using Bayou.Grains.Channels;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Import.RunningServer;
+using Bayou.Records.Encryption;
 
 namespace Bayou.Grains.LiveMigration;
 
@@ -12,7 +15,9 @@ internal static class FinishCheck
     /// <param name="copies">The channels that are to be finished.</param>
     /// <param name="missing">Channels of the other server that should be copied, and are not.</param>
     /// <param name="source">The other server.</param>
-    public static IEnumerable<string> FindObstacles(IReadOnlyList<ChannelStats> copies, IReadOnlyList<string> missing, SourceState source)
+    /// <param name="options">The limits and the key of this server.</param>
+    public static IEnumerable<string> FindObstacles(
+        IReadOnlyList<ChannelStats> copies, IReadOnlyList<string> missing, SourceState source, StreamingOptions options)
     {
         if (source.Problem is { } problem)
         {
@@ -25,18 +30,24 @@ internal static class FinishCheck
         }
 
         // If all of a channel's messages have expired, nothing is left to copy.
-        if (Find(static (here, there) => there.LastSeq > here && there.Msgs > 0) is { Count: > 0 } behind)
+        if (Find(static (here, there) => there.LastSeq > here.LastSequence && there.Msgs > 0) is { Count: > 0 } behind)
         {
             yield return $"Messages are still to come, in {Name(behind)}. Ask again in a moment.";
         }
 
-        if (Find(static (here, there) => there.LastSeq < here) is { Count: > 0 } ahead)
+        if (Find(static (here, there) => there.LastSeq < here.LastSequence) is { Count: > 0 } ahead)
         {
             yield return $"The other server has lost messages that are here, and what came to it since is not copied, in {Name(ahead)}.";
         }
 
-        List<string> Find(Func<ulong, MonitoredChannel, bool> compare) =>
-            [.. copies.Where(copy => source.Find(copy.Name) is { } other && compare(copy.LastSequence, other)).Select(static copy => copy.Name)];
+        if (Find((here, there) => here.FirstSequence > there.FirstSeq && IsOverfilledByKey(there, options)) is { Count: > 0 } overfilled)
+        {
+            yield return $"Encrypted messages are larger, so max_bytes has dropped some that the other server still has, in {Name(overfilled)}. "
+                + "Raise it here, and delete these copies to have them made again.";
+        }
+
+        List<string> Find(Func<ChannelStats, MonitoredChannel, bool> compare) =>
+            [.. copies.Where(copy => source.Find(copy.Name) is { } other && compare(copy, other)).Select(static copy => copy.Name)];
     }
 
     /// <summary>Clients that would go on publishing to the other server; null if there are none.</summary>
@@ -47,4 +58,8 @@ internal static class FinishCheck
     /// <summary>Names some of a list, and counts the rest.</summary>
     public static string Name(IReadOnlyList<string> all) =>
         string.Join(", ", all.Take(MaxNamed)) + (all.Count > MaxNamed ? $" and {all.Count - MaxNamed} more" : "");
+
+    /// <summary>Tells this loss from that by age, which the two servers apply at different moments. The length of a payload may take two more bytes.</summary>
+    private static bool IsOverfilledByKey(MonitoredChannel there, StreamingOptions options) => options.EncryptionKey.Length > 0
+        && ChannelLimitsResolver.Resolve(options, there.Name).AreExceededBy(messages: 0, there.Bytes + ((ulong)there.Msgs * (PayloadCipher.OverheadBytes + 2)));
 }

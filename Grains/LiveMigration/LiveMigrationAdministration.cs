@@ -94,7 +94,7 @@ public sealed partial class LiveMigrationAdministration(
             }
 
             // Finishing a single channel is for clients that migrate one by one, so clients on the other server are only a warning then.
-            List<string> obstacles = [.. FinishCheck.FindObstacles(copies, missing, source)];
+            List<string> obstacles = [.. FinishCheck.FindObstacles(copies, missing, source, streaming)];
             List<string> warnings = [];
             if (FinishCheck.FindClients(source) is { } clients)
             {

@@ -87,7 +87,11 @@ public sealed record MonitoredChannel
 {
     public required string Name { get; init; }
 
+    public ulong FirstSeq { get; init; }
+
     public ulong LastSeq { get; init; }
+
+    public ulong Bytes { get; init; }
 
     /// <summary>Number of messages that the channel holds now.</summary>
     public long Msgs { get; init; }

@@ -123,6 +123,22 @@ public sealed class LiveMigrationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Finish_is_refused_while_encrypted_messages_do_not_fit_their_stream()
+    {
+        var old = await _servers.StartAsync(NatsServer, Accounts);
+        var there = await _servers.ConnectAsync(old, "a");
+        await FillAsync(there, "S", "\"max_bytes\":150,", 1, 3);
+        var server = await _servers.StartAsync(BayouServer, Accounts + MirrorOf(Logins, old), "key: \"a key for the new store\"");
+        var here = await _servers.ConnectAsync(server, "a");
+        await ExpectEqualAsync(there, here, "S");
+
+        Assert.Contains("raise its max_bytes on the other server to 225", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
+        await there.Connection.AskJetStreamAsync("STREAM.UPDATE.S", """{"name":"S","subjects":["S.>"],"max_bytes":225}""");
+        Assert.Equal((0, "Clients publish here from now on. Streams: 1, consumers: 0.\n"), await MirrorAsync(server, "finish"));
+        await here.ExpectAsync("S", "1 2 3");
+    }
+
+    [Fact]
     public async Task Stream_is_not_copied_while_its_subjects_are_taken_or_its_account_has_no_room()
     {
         var old = await _servers.StartAsync(NatsServer, Accounts);

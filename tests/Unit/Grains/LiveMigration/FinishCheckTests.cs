@@ -32,6 +32,18 @@ public sealed class FinishCheckTests
     public void MessagesThatHaveExpired_AreNotWaitedFor() =>
         Assert.Empty(Find(new SourceState { Channels = [new MonitoredChannel { Name = "a", LastSeq = 7 }] }, last: 0));
 
+    [Theory]
+    [InlineData("key", 150, 2, true)]
+    [InlineData("key", 150, 1, false)]
+    [InlineData("key", 1000, 2, false)]
+    [InlineData("", 150, 2, false)]
+    public void OldestMessagesThatEncryptionHasPushedOut_AreAnObstacle(string key, long maxBytes, ulong first, bool isObstacle)
+    {
+        var source = new SourceState { Channels = [new MonitoredChannel { Name = "a", FirstSeq = 1, LastSeq = 2, Msgs = 2, Bytes = 104 }] };
+        var options = new StreamingOptions { EncryptionKey = key, Limits = new ChannelLimits { MaxBytes = maxBytes } };
+        Assert.Equal(isObstacle, FinishCheck.FindObstacles([new ChannelStats("a", 1, 93, first, 2, 0, [])], [], source, options).Any());
+    }
+
     [Fact]
     public void Durables_AreFoundWithTheirNames()
     {
@@ -66,5 +78,5 @@ public sealed class FinishCheckTests
     }
 
     private static string Find(SourceState source, ulong last = 7, params string[] missing) =>
-        string.Join(' ', FinishCheck.FindObstacles([new ChannelStats("a", 1, 1, 1, last, 0, [])], missing, source));
+        string.Join(' ', FinishCheck.FindObstacles([new ChannelStats("a", 1, 1, 1, last, 0, [])], missing, source, new StreamingOptions()));
 }
