@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Administration;
@@ -24,7 +25,7 @@ internal static class ChannelAnswers
     public static AdminResult Purged(ChannelEffect effect, bool dryRun) => new()
     {
         Outcome = AdminOutcome.Done,
-        Message = $"{Count(effect.Messages, "message")} of channel {effect.Channel} {(dryRun || effect.Messages == 1 ? Goes(dryRun) : "go")}; "
+        Message = $"{Count(effect.Messages, "message")} of {Described(effect.Channel)} {(dryRun || effect.Messages == 1 ? Goes(dryRun) : "go")}; "
             + $"it {(dryRun ? "would begin" : "begins")} with {effect.FirstSeq}.",
         Effect = effect,
     };
@@ -46,16 +47,16 @@ internal static class ChannelAnswers
         ChannelChangeOutcome.Done => new AdminResult
         {
             Outcome = AdminOutcome.Done,
-            Message = $"Message {sequence} of channel {channel} {Goes(dryRun)}; nobody is sent it from then on.",
+            Message = $"Message {sequence} of {Described(channel)} {(dryRun ? "would be" : "is")} deleted.",
             Effect = new ChannelEffect { Channel = channel, Messages = 1, FirstSeq = change.FirstSequence, LastSeq = change.LastSequence },
         },
         ChannelChangeOutcome.TooMany => new AdminResult
         {
             Outcome = AdminOutcome.Refused,
-            Message = $"Too many messages of channel {channel} were deleted one by one.",
+            Message = $"Too many messages of {Described(channel)} were deleted one by one.",
             Allowed = ["purge, up to a sequence"],
         },
-        _ => Unchanged(channel, $"Channel {channel} has no message {sequence}."),
+        _ => Unchanged(channel, $"The {Described(channel)} has no message {sequence}."),
     };
 
     public static AdminResult Deleted(string channel, ChannelChange change, bool dryRun = false)
@@ -168,6 +169,8 @@ internal static class ChannelAnswers
         ? []
         : [$"{Count((ulong)change.Receivers.Count, "subscription")} of clients end, and the clients are not told, since the protocol has no word for that: "
             + "they receive nothing more until they subscribe anew."];
+
+    private static string Described(string channel) => new ChannelName(channel).Described;
 
     private static string Goes(bool dryRun) => dryRun ? "would go" : "goes";
 

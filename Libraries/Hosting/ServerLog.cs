@@ -56,6 +56,9 @@ internal static partial class ServerLog
     [LoggerMessage(5009, LogLevel.Information, "Store is {Store} in {Location}, cluster id {ClusterId}")]
     public static partial void StoreOpened(ILogger logger, string store, string location, string clusterId);
 
+    [LoggerMessage(5098, LogLevel.Information, "No store yet: {Location} is made when there is something to store, cluster id {ClusterId}")]
+    public static partial void StoreDeferred(ILogger logger, string location, string clusterId);
+
     [LoggerMessage(5013, LogLevel.Information, "  Cluster:  {Name}")]
     public static partial void ClusterName(ILogger logger, string name);
 

@@ -9,6 +9,7 @@ using Bayou.Hosting.Clustering;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Silos;
 using Bayou.Replication;
+using Bayou.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -23,6 +24,7 @@ internal sealed class StreamingServer(
     GatewayDirectory gateways,
     SiloDeliveries deliveries,
     EncryptionGuard encryption,
+    ISiloStore store,
     ServerOptions options,
     Action<string> leave,
     TimeProvider time,
@@ -67,7 +69,15 @@ internal sealed class StreamingServer(
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         await silo.StartAsync(cancellationToken);
-        ServerLog.StoreOpened(_logger, options.Streaming.Store.ToString().ToUpperInvariant(), options.StoreLocation, options.Streaming.ClusterId);
+        if (store.Files is { IsDeferred: true })
+        {
+            ServerLog.StoreDeferred(_logger, options.StoreLocation, options.Streaming.ClusterId);
+        }
+        else
+        {
+            ServerLog.StoreOpened(_logger, options.Streaming.Store.ToString().ToUpperInvariant(), options.StoreLocation, options.Streaming.ClusterId);
+        }
+
         if (partition is not null)
         {
             await partition.RequireUniqueAsync(cancellationToken);

@@ -23,6 +23,7 @@ public sealed class CoreOnlyTests : IDisposable
         await using var second = await StartAsync("second");
         await using var other = await NatsConnection.ConnectAsync(second.Port);
         await second.GetPageAsync("/healthz");
+        await second.WaitForLogAsync("No store yet");
         Assert.Empty(Directory.GetDirectories(_directory.Path));
 
         await using (var connection = await NatsConnection.ConnectAsync(first.Port))

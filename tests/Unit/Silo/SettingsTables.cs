@@ -68,7 +68,10 @@ internal static class SettingsTables
         if (same.Heading is null)
         {
             PrintNames(text, "Accepted with a warning, and without effect: ", options, OptionEffect.NotYet);
-            foreach (var option in options.Where(static option => option is { Children: not null, Effect: OptionEffect.Effective }))
+
+            // Readers look for the keys of TLS in the block for clients, so that comes before those which refer to it.
+            foreach (var option in options.Where(static option => option is { Children: not null, Effect: OptionEffect.Effective })
+                .OrderBy(option => Inside(path, option) != "tls"))
             {
                 PrintBlock(Inside(path, option), option.Meaning, option.Children!, isReloaded || IsReloaded(option), text, printed);
             }

@@ -71,8 +71,9 @@ internal static class LeafSchema
         Option.Checked<LeafOptions>("min_version", OptionType.String, SetVersion).Or("minimum_version")
             .Means("Oldest version of nats-server that is accepted as a leaf. Default: any."),
         Option.Checked<LeafOptions>("compression", OptionType.Any, (l, _, entry, reader) => l with { Compression = ReadCompression(entry, reader) })
-            .Means("`s2_auto` compresses on lines that are slow or have a round trip above 10 ms, `s2_fast` always, `accept` if the other side asks for "
-                + "it; or `off`. `s2_better` and `s2_best` count as `s2_fast`.", "s2_auto").Reloads("Gateway.Leaves.Compression", "leafnodes compression"),
+            .Means("`s2_auto` compresses connections that are slow or have a round trip above 10 ms, `s2_fast` always, `accept` if the other side asks "
+                + "for it; or `off`. `s2_better` and `s2_best` count as `s2_fast`.", "s2_auto")
+            .Reloads("Gateway.Leaves.Compression", "leafnodes compression"),
         Option.Boolean<LeafOptions>("isolate_leafnode_interest", (l, value) => l with { IsIsolated = value }).Or("isolate")
             .Means("Tell no leaf connection of the subscriptions behind another.", "false"),
         Option.Duration<LeafOptions>("ping_interval", (l, value) => value > TimeSpan.Zero ? l with { PingInterval = value } : l)
@@ -97,7 +98,7 @@ internal static class LeafSchema
         Option.NotYet<LeafOptions>("write_deadline", OptionType.Duration, WritesWait),
         Option.NotYet<LeafOptions>("write_timeout", OptionType.String, WritesWait));
 
-    private const string WritesWait = "a slow line stays connected, and a dead one is found by ping_interval and ping_max";
+    private const string WritesWait = "a slow connection stays connected, and a dead one is found by ping_interval and ping_max";
 
     public static readonly ConfigOption<ServerOptions> Block = Option.Block<ServerOptions>("leafnodes", Keys, static (o, entry, reader) =>
         o with { Gateway = o.Gateway with { Leaves = reader.ReadBlock(Keys, entry, "leafnodes", o.Gateway.Leaves with { IsUsed = true }) } }).Or("leaf")

@@ -7,7 +7,7 @@ namespace Bayou.Hosting.Configuration.Schema;
 internal static class SuperClusterSchema
 {
     private const string Path = "Gateway.SuperCluster.";
-    private const string WritesWait = "a slow line stays connected, and a dead one is found by ping_interval and ping_max";
+    private const string WritesWait = "a slow connection stays connected, and a dead one is found by ping_interval and ping_max";
 
     private static readonly OptionSchema<SuperClusterOptions> LoginKeys = new(
         Option.String<SuperClusterOptions>("user", (s, value) => s with { User = value.Length == 0 ? null : value }).Or("username")

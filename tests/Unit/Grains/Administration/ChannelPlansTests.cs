@@ -80,6 +80,12 @@ public sealed class ChannelPlansTests
         Assert.Contains("not told", Assert.Single(answer.Warnings), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("SHOP/*ORD", false, "Message 1 of stream SHOP/ORD is deleted.")]
+    [InlineData("orders", true, "Message 1 of channel orders would be deleted.")]
+    public void DeletedMessage_IsNamedAsItsUsersKnowIt(string channel, bool dryRun, string expected) =>
+        Assert.Equal(expected, ChannelAnswers.MessageDeleted(channel, 1, new ChannelChange(), dryRun).Message);
+
     [Fact]
     public void ChannelThatIsGone_IsNoFault() => Assert.Equal(AdminOutcome.Unchanged, ChannelAnswers.Deleted("orders", ChannelChange.None).Outcome);
 
