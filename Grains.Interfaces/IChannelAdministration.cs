@@ -62,10 +62,11 @@ public interface IMessageAdministration
 public interface IStreamAdministration
 {
     /// <summary>Sends a request to a subject below <c>$JS.API</c>, such as <c>STREAM.INFO.ORDERS</c>, and returns the JSON of the answer.</summary>
-    Task<byte[]> RequestAsync(string account, string subject, byte[] body);
+    /// <remarks>A request that is made for a user with restrictions comes with the user's grant.</remarks>
+    Task<byte[]> RequestAsync(string account, string subject, byte[] body, PublishGrant? grant = null);
 
     /// <summary>Answers a request that creates or updates a stream or consumer with the error that it would get, if any. Changes nothing.</summary>
-    Task<byte[]> CheckAsync(string account, string subject, byte[] body);
+    Task<byte[]> CheckAsync(string account, string subject, byte[] body, PublishGrant? grant = null);
 
     /// <summary>Publishes a message, and returns the JSON of the stream's ack; null if none came in time.</summary>
     Task<byte[]?> PublishAsync(string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload);

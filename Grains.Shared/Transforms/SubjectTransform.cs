@@ -29,8 +29,8 @@ public sealed class SubjectTransform
     /// <summary>How often the destination refers to a wildcard of the source.</summary>
     public int WildcardUses => _destination.Sum(static token => token.WildcardUses);
 
-    /// <summary>A pattern that covers all transformed subjects. It ends at the first function, which may make any number of tokens.</summary>
-    public string Results => _destination.Select(static token => token.Literal).ToArray() is var tokens && Array.IndexOf(tokens, null) is >= 0 and var first
+    /// <summary>A pattern that covers all transformed subjects. It ends at the first function that may make any number of tokens.</summary>
+    public string Results => _destination.Select(static token => token.Pattern).ToArray() is var tokens && Array.IndexOf(tokens, null) is >= 0 and var first
         ? string.Join('.', tokens[..first].Append(">"))
         : string.Join('.', tokens);
 

@@ -47,8 +47,13 @@ internal readonly struct TransformToken
         Split,
     }
 
-    /// <summary>The token itself; null for a function.</summary>
-    public string? Literal => _function == Function.Literal ? Encoding.UTF8.GetString(_text) : null;
+    /// <summary>The token of a pattern that covers the output; null for a function that may make any number of tokens.</summary>
+    public string? Pattern => _function switch
+    {
+        Function.Literal => Encoding.UTF8.GetString(_text),
+        Function.Wildcard or Function.Partition or Function.Random or Function.Left or Function.Right => "*",
+        _ => null,
+    };
 
     /// <summary>Whether this token stands for the rest of the subject.</summary>
     public bool IsRest => _function == Function.Literal && _text is [(byte)'>'];

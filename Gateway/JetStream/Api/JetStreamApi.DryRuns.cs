@@ -9,7 +9,7 @@ namespace Bayou.Gateway.JetStream.Api;
 internal sealed partial class JetStreamApi
 {
     /// <inheritdoc cref="IStreamAdministration.CheckAsync"/>
-    public async Task<byte[]> CheckAsync(string subject, byte[] body)
+    public async Task<byte[]> CheckAsync(string subject, byte[] body, WriteRights? rights = null)
     {
         var call = new ApiCall(ApiSubject.Prefix + subject, body, static () => null) { IsAudited = false };
         if (await WaitUntilReadyAsync(RequestDeadline.Left) is not { } timeLeft)
@@ -21,7 +21,7 @@ internal sealed partial class JetStreamApi
         using var deadline = BeginDeadline(request.Operation, timeLeft);
         try
         {
-            return ApiAnswer.Write(request.Operation, Check(call, request.Operation) ?? await TryOutAsync(request, body));
+            return ApiAnswer.Write(request.Operation, Check(call, request.Operation) ?? await TryOutAsync(request, body, rights));
         }
         catch (Exception exception)
         {
@@ -29,12 +29,14 @@ internal sealed partial class JetStreamApi
         }
     }
 
-    private async Task<object> TryOutAsync(ApiSubject request, byte[] body) => FindHome(request.Stream) is { } home ? new Passed($"cluster {home}")
+    private async Task<object> TryOutAsync(ApiSubject request, byte[] body, WriteRights? rights) =>
+        FindHome(request.Stream) is { } home ? new Passed($"cluster {home}")
         : request.Operation switch
         {
+            ApiOperation.StreamCreate or ApiOperation.StreamUpdate when await Streams.CheckTargetsAsync(request, body, rights) is { } error => error,
             ApiOperation.StreamCreate => await TryOutCreationAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
             ApiOperation.StreamUpdate => await Streams.CheckUpdateAsync(request.Stream, ApiJson.Read<StreamConfig>(body)),
-            _ => await Consumers.CheckAsync(request, body),
+            _ => await Consumers.CheckAsync(request, body, rights),
         } ?? new Passed();
 
     /// <summary>Another cluster has its own limits, and may have the servers that this one lacks.</summary>

@@ -33,8 +33,6 @@ internal sealed partial class JetStreamApi
 
     private static readonly string[] Deletions = [ApiSubject.Prefix + "STREAM.DELETE.", ApiSubject.Prefix + "ACCOUNT.PURGE."];
 
-    private static readonly string[] BucketSubjects = ["$KV.>", "$OBJ.>"];
-
     private readonly SubjectRouter _router;
     private readonly ChannelClient _channels;
     private readonly TimeProvider _time;
@@ -168,7 +166,7 @@ internal sealed partial class JetStreamApi
         // Clients beyond a leaf write to a bucket under its domain, since the subjects of buckets do not pass a leaf connection.
         foreach (var prefix in Prefixes[1..])
         {
-            Array.ForEach(BucketSubjects, subjects => service.Keep(_router, _router.Alias(prefix + subjects, Encoding.UTF8.GetByteCount(prefix))));
+            Array.ForEach(SubjectNames.OfBuckets, subjects => service.Keep(_router, _router.Alias(prefix + subjects, Encoding.UTF8.GetByteCount(prefix))));
         }
 
         scope = scope == InterestScope.OwnClients ? InterestScope.Unannounced : scope;
@@ -210,11 +208,11 @@ internal sealed partial class JetStreamApi
     }
 
     /// <summary>Handles a request of the operator, of a kind that is answered in JSON.</summary>
-    public async Task<byte[]> RequestAsync(string subject, byte[] body)
+    public async Task<byte[]> RequestAsync(string subject, byte[] body, WriteRights? rights = null)
     {
         // Pages are refreshed every few seconds, and may be open to all. Their reads must not fill the account's audit trail.
         var isRead = subject.Split('.') is [_, "INFO" or "NAMES", ..];
-        var call = new ApiCall(ApiSubject.Prefix + subject, body, static () => null) { IsAudited = !isRead, TimeLeft = RequestDeadline.Left };
+        var call = new ApiCall(ApiSubject.Prefix + subject, body, static () => null) { IsAudited = !isRead, TimeLeft = RequestDeadline.Left, Rights = rights };
         return (await HandleAsync(call, replyTo: ""))!.Value.Body;
     }
 
@@ -337,6 +335,8 @@ internal sealed partial class JetStreamApi
                     return Conclude(call, await _restores.HandleAsync(request.Stream, call));
                 case ApiOperation.DirectGet:
                     return await _gets.HandleAsync(request, body, replyTo);
+                case ApiOperation.StreamCreate or ApiOperation.StreamUpdate when await Streams.CheckTargetsAsync(request, body, call.Rights) is { } error:
+                    return Conclude(call, ApiAnswer.Refuse(request.Operation, error));
                 case ApiOperation.ConsumerInfo:
                     await _pulls.WaitForEarlierAsync($"{PullPrefix}{request.Stream}.{request.Consumer}");
                     return Conclude(call, await Consumers.HandleAsync(request, body, call.Rights));

@@ -18,9 +18,11 @@ internal sealed class StreamAdministration(AccountTable accounts, StreamCatalog 
 {
     private TimeSpan Timeout => CallTimes.Of(time).RetryTime;
 
-    public Task<byte[]> RequestAsync(string account, string subject, byte[] body) => AskAsync(account, api => api.RequestAsync(subject, body));
+    public Task<byte[]> RequestAsync(string account, string subject, byte[] body, PublishGrant? grant = null) =>
+        AskAsync(account, api => api.RequestAsync(subject, body, WriteRights.Of(grant)));
 
-    public Task<byte[]> CheckAsync(string account, string subject, byte[] body) => AskAsync(account, api => api.CheckAsync(subject, body));
+    public Task<byte[]> CheckAsync(string account, string subject, byte[] body, PublishGrant? grant = null) =>
+        AskAsync(account, api => api.CheckAsync(subject, body, WriteRights.Of(grant)));
 
     public async Task<byte[]?> PublishAsync(string account, string subject, ReadOnlyMemory<byte> headers, ReadOnlyMemory<byte> payload)
     {

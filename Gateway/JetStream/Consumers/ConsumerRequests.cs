@@ -39,11 +39,12 @@ internal sealed class ConsumerRequests(
     }
 
     /// <summary>The error that an operator's request to create or update a consumer would get; null for none. Changes nothing.</summary>
-    public async Task<ApiError?> CheckAsync(ApiSubject subject, ReadOnlyMemory<byte> body) => await OnCreationAsync(subject, body, async (request, stream) =>
-    {
-        var settled = await SettleAsync(request, stream, await streams.ReadConsumersAsync(stream, name: null), rights: null);
-        return settled.Error ?? (object)new Done();
-    }) as ApiError;
+    public async Task<ApiError?> CheckAsync(ApiSubject subject, ReadOnlyMemory<byte> body, WriteRights? rights) =>
+        await OnCreationAsync(subject, body, async (request, stream) =>
+        {
+            var settled = await SettleAsync(request, stream, await streams.ReadConsumersAsync(stream, name: null), rights);
+            return settled.Error ?? (object)new Done();
+        }) as ApiError;
 
     /// <summary>Forwards a pull request. Returns the status headers to reply with at once, or null if the consumer will reply.</summary>
     public async Task<ReadOnlyMemory<byte>?> PullAsync(string stream, string consumer, ReadOnlyMemory<byte> body, string inbox)
@@ -284,6 +285,7 @@ internal sealed class ConsumerRequests(
         var filled = ConsumerMetadataRules.Complete(request, current, stream.Name, policies);
         var completed = request with { Config = await letters.CheckPolicyAsync(request.Config, filled, current, rights) };
         var error = ConsumerRules.Settle(completed, SettingsCodec.ConfigOf(stream), known, limits, out var config)
+            ?? (TargetChecks.CheckConsumer(streams, config, current, rights) is { } reason ? ApiErrors.ConsumerDeliverRefused(reason) : null)
             ?? await CheckMetadataAsync(request.Config, config, current, stream.Name, rights)
             ?? (current is null && !config.Direct && await IsAtDefaultLimitAsync(stream) ? ApiErrors.MaximumConsumersLimit : null);
         return new(filled, completed.Config, config, error);

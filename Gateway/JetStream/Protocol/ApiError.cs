@@ -201,6 +201,8 @@ internal static class ApiErrors
 
     public static ApiError ConsumerCreate(string reason) => new(500, 10012, reason);
 
+    public static ApiError ConsumerDeliverRefused(string reason) => ConsumerInvalidDeliverSubject with { Description = reason };
+
     public static ApiError StreamRestore(string reason) => new(500, 10062, $"restore failed: {reason}");
 
     public static ApiError SequenceNotFound(ulong sequence) => new(400, 10043, $"sequence {sequence} not found");

@@ -23,6 +23,9 @@ internal sealed class PatternList
     /// <summary>Whether any pattern of the list has a subject in common with this one.</summary>
     public bool Overlaps(string pattern) => FindOverlapping(pattern).Any();
 
+    /// <summary>The patterns of the list that have a subject in common with this one.</summary>
+    public IEnumerable<string> FindOverlaps(string pattern) => FindOverlapping(pattern).Select(index => _patterns[index]);
+
     /// <summary>The first pattern after an index that overlaps with the one at the index; null if there is none.</summary>
     public string? FindLaterOverlap(int index) =>
         FindOverlapping(_patterns[index]).Where(other => other > index).Min(static other => (int?)other) is { } first ? _patterns[first] : null;

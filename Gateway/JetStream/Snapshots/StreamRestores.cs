@@ -52,7 +52,7 @@ internal sealed partial class StreamRestores(
     /// <summary>Answers a restore request with the subject for its chunks.</summary>
     public async Task<byte[]> HandleAsync(string name, ApiCall call)
     {
-        var (request, config, error) = await CheckAsync(name, call.Body);
+        var (request, config, error) = await CheckAsync(name, call.Body, call.Rights);
         if (error is not null)
         {
             return ApiAnswer.Refuse(ApiOperation.StreamRestore, error);
@@ -156,7 +156,7 @@ internal sealed partial class StreamRestores(
         restore.File.Dispose();
     }
 
-    private async Task<(RestoreRequest Request, StreamConfig Config, ApiError? Error)> CheckAsync(string name, ReadOnlyMemory<byte> body)
+    private async Task<(RestoreRequest Request, StreamConfig Config, ApiError? Error)> CheckAsync(string name, ReadOnlyMemory<byte> body, WriteRights? rights)
     {
         var request = ApiJson.Read<RestoreRequest>(body.Span);
 
@@ -172,6 +172,7 @@ internal sealed partial class StreamRestores(
         var former = settled with { Subjects = [.. settled.Subjects.Where(static subject => !StreamSubjectRules.CapturesApi(subject))] };
         var (config, error) = await streams.SettleAsync(name, settled, former);
         config = config with { Sealed = request.Config.Sealed };
+        error ??= TargetChecks.CheckStream(streams, config, current: null, rights) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null;
         error ??= await streams.CheckHomeAsync(config) ?? await streams.FindAsync(name) switch
         {
             { Phase: StreamPhase.Restoring } =>
@@ -261,6 +262,11 @@ internal sealed partial class StreamRestores(
             if (ConsumerMetadata.DeadLettersOf(consumer.Config) is { Length: > 0 } letters && await CheckLetters(letters, restore.Rights) is { } reason)
             {
                 return ApiErrors.StreamRestore($"for its dead letters, consumer {name} {reason}");
+            }
+
+            if (TargetChecks.CheckConsumer(streams, consumer.Config, current: null, restore.Rights) is { } refusal)
+            {
+                return ApiErrors.StreamRestore($"consumer {name}: {refusal}");
             }
         }
 

@@ -42,7 +42,7 @@ internal sealed class StreamSnapshots(
     /// <summary>Answers a snapshot request, and then sends the backup.</summary>
     public async Task HandleAsync(string name, ApiCall call, Action<byte[]> answer)
     {
-        var (request, stream, error) = await CheckAsync(name, call.Body);
+        var (request, stream, error) = await CheckAsync(name, call);
         if (error is not null)
         {
             answer(ApiAnswer.Refuse(ApiOperation.StreamSnapshot, error));
@@ -77,7 +77,7 @@ internal sealed class StreamSnapshots(
         // Nothing to flush: each ack is handled on arrival.
     }
 
-    private async Task<(SnapshotRequest Request, StreamSettings? Stream, ApiError? Error)> CheckAsync(string name, ReadOnlyMemory<byte> body)
+    private async Task<(SnapshotRequest Request, StreamSettings? Stream, ApiError? Error)> CheckAsync(string name, ApiCall call)
     {
         if (await streams.FindAsync(name) is not { } stream)
         {
@@ -89,10 +89,12 @@ internal sealed class StreamSnapshots(
             return (new(), null, ApiErrors.StreamNotOpen(stream.Phase));
         }
 
-        var request = ApiJson.Read<SnapshotRequest>(body.Span);
+        var request = ApiJson.Read<SnapshotRequest>(call.Body);
         return !SubjectNames.IsSubject(request.DeliverSubject) || !SubjectNames.IsLiteral(request.DeliverSubject)
             || Encoding.UTF8.GetByteCount(request.DeliverSubject) > SizeRules.MaxSubjectBytes
             ? (request, null, ApiErrors.SnapshotDeliverSubjectInvalid)
+            : TargetChecks.CheckSnapshot(streams, request.DeliverSubject, call.Rights) is { } reason
+                ? (request, null, ApiErrors.SnapshotDeliverSubjectInvalid with { Description = reason })
             : (request, stream, null);
     }
 

@@ -151,6 +151,14 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <summary>Finds a stream without a call; null also for one that is too new for this gateway's catalog.</summary>
     public StreamSettings? FindInCatalog(string name) => ChannelKey.IsName(name) ? ShownIfServed(catalog.Find(KeyOf(name))) : null;
 
+    /// <summary>The subjects of each stream, here or in another cluster, that acknowledges messages on some subject of a pattern. Makes no call.</summary>
+    public IEnumerable<IReadOnlyList<string>> FindCapturing(string pattern, string? except) => catalog.All
+        .Where(stream => ChannelKey.Parse(stream.Name) is var key && key.Account == Name && key.Name != except
+            && SubjectNames.Overlap(stream.Subjects, [pattern]) && !SettingsCodec.ConfigOf(stream).NoAck)
+        .Select(static IReadOnlyList<string> (stream) => stream.Subjects)
+        .Concat(Elsewhere.Where(entry => entry.Name != except && !entry.NoAck && SubjectNames.Overlap(entry.Subjects, [pattern]))
+            .Select(static entry => entry.Subjects));
+
     /// <summary>Finds a copy that was to move here from a cluster which no longer lists the stream; null for any other.</summary>
     public StreamSettings? FindOrphan(string name) =>
         ChannelKey.IsName(name) && catalog.Find(KeyOf(name)) is { Phase: StreamPhase.Arriving } copy && FindHome(name) is null ? Shown(copy) : null;

@@ -25,6 +25,9 @@ internal sealed partial class StreamRequests(
 
     public AccountStreams Account => account;
 
+    /// <summary>The domain of this JetStream; null for none.</summary>
+    public string? Domain => Options.Domain;
+
     /// <summary>The current limits for the configurations that clients request.</summary>
     public JetStreamLimits Limits =>
         Options.Limits with { MaxReplicas = account.ServerCount, ClusterName = ClusterName, IsInSuperCluster = account.SuperCluster is not null };
@@ -170,6 +173,20 @@ internal sealed partial class StreamRequests(
             ?? await CheckStorageAsync(config)
             ?? (find(name) is null ? CheckOwnTags(config) : null);
         return (config, error ?? (ChannelMetadataKeys.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null));
+    }
+
+    /// <summary>Refuses a request to create or update a stream that would send where the request's sender may not publish.</summary>
+    public async Task<ApiError?> CheckTargetsAsync(ApiSubject request, byte[] body, WriteRights? rights)
+    {
+        var config = rights is null ? null : StreamRules.WithDefaults(ApiJson.Read<StreamConfig>(body), Limits);
+        if (config is null or { Republish: null, Origins.Count: 0 })
+        {
+            return null;
+        }
+
+        var current = await FindAsync(request.Stream) is { } stream ? SettingsCodec.ConfigOf(stream) : null;
+        return SizeRules.Check(config, current)
+            ?? (TargetChecks.CheckStream(this, config, current, rights) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null);
     }
 
     /// <summary>Refuses a new stream for another cluster. Its request would have gone there, if that cluster were known.</summary>

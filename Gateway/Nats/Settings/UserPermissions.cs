@@ -1,3 +1,5 @@
+using Bayou.Grains.Interfaces.Administration;
+
 namespace Bayou.Gateway.Settings;
 
 /// <summary>Permissions of a user's clients. By default everything is allowed.</summary>
@@ -19,6 +21,11 @@ public sealed record UserPermissions
 
     /// <summary>Whether the clients may do everything.</summary>
     public bool AreUnrestricted => Publish.AreUnrestricted && Subscribe.AreUnrestricted && Responses is null;
+
+    /// <summary>Where the clients may publish unasked; null for everywhere.</summary>
+    public PublishGrant? ToPublishGrant() => Publish.AreUnrestricted && Responses is null
+        ? null
+        : new PublishGrant(Publish.Allow.Count == 0 && Responses is null ? [">"] : Publish.Allow, Publish.Deny);
 }
 
 /// <summary>Allowed subjects, and the denied exceptions among them. Patterns may have wildcards.</summary>

@@ -2,6 +2,7 @@ using System.Net;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Microsoft.AspNetCore.Http;
 
@@ -32,6 +33,11 @@ internal sealed class ClientRights(AccountTable accounts, CurrentSettings settin
 
         var right = operation.Users ?? throw new RequestRefusedException(StatusCodes.Status403Forbidden, AdministratorsOnly);
         var request = right.Admit((IAccountRequest)RequestText.Read(operation, text), new UserAccount(details.Account), client.Rights);
+        if (request is StreamRequest change)
+        {
+            request = change with { Grant = (client as Connection)?.Granted?.ToPublishGrant() };
+        }
+
         return new AdmittedRequest(operation, request, () => caller, IsAdministrator: false);
     }
 

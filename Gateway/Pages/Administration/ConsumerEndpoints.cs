@@ -68,7 +68,7 @@ internal sealed class ConsumerEndpoints(
     private Task<JsonObject> PutAsync(ConsumerRequest request, JsonObject config, string action)
     {
         var body = new JsonObject { ["stream_name"] = ChannelKey.Parse(request.Stream).Name, ["config"] = config, ["action"] = action };
-        return jetStream.RequestAsync("CONSUMER.CREATE", request.Stream, request.Consumer, body, request.DryRun);
+        return jetStream.RequestAsync("CONSUMER.CREATE", request.Stream, request.Consumer, body, request.DryRun, request.Grant);
     }
 
     public async Task<AdminResult> PauseAsync(PauseConsumerRequest request)

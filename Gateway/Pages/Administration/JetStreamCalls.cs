@@ -22,11 +22,13 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream = null)
     /// <summary>Sends a request about a stream, which has its account before it, or about one of its consumers.</summary>
     /// <remarks>A dry run is for requests that create or update one. Its answer has no settings.</remarks>
     /// <exception cref="AdminRefusedException">JetStream is off, or answers with an error.</exception>
-    public Task<JsonObject> RequestAsync(string operation, string stream, string? consumer = null, JsonObject? body = null, bool dryRun = false)
+    public Task<JsonObject> RequestAsync(
+        string operation, string stream, string? consumer = null, JsonObject? body = null, bool dryRun = false, PublishGrant? grant = null)
     {
         var key = ChannelKey.Parse(stream);
         var names = consumer is null ? Check(key.Name) : $"{Check(key.Name)}.{Check(consumer)}";
-        return SendAsync(key.Account, $"{operation}.{names}", body, consumer is null ? $"Stream {stream}" : $"Consumer {consumer} of {stream}", dryRun);
+        var about = consumer is null ? $"Stream {stream}" : $"Consumer {consumer} of {stream}";
+        return SendAsync(key.Account, $"{operation}.{names}", body, about, dryRun, grant);
     }
 
     /// <summary>The stream that stores a subject; null if there is none.</summary>
@@ -42,10 +44,11 @@ internal sealed class JetStreamCalls(IStreamAdministration? jetStream = null)
             ? ((ulong?)ack["seq"], (string?)ack["error"]?["description"])
             : (null, "no ack came in time, so it may or may not be stored");
 
-    private async Task<JsonObject> SendAsync(string account, string subject, JsonObject? body, string about, bool dryRun = false)
+    private async Task<JsonObject> SendAsync(string account, string subject, JsonObject? body, string about, bool dryRun = false, PublishGrant? grant = null)
     {
         var (api, bytes) = (Require(), Encoding.UTF8.GetBytes(body?.ToJsonString() ?? ""));
-        var answer = JsonNode.Parse(await (dryRun ? api.CheckAsync(account, subject, bytes) : api.RequestAsync(account, subject, bytes)))!.AsObject();
+        var asked = dryRun ? api.CheckAsync(account, subject, bytes, grant) : api.RequestAsync(account, subject, bytes, grant);
+        var answer = JsonNode.Parse(await asked)!.AsObject();
         return answer["error"] is not { } error ? answer : throw new AdminRefusedException(
             (int?)error["code"] switch
             {

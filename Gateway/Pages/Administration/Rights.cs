@@ -48,7 +48,7 @@ internal sealed class UserRight(IReadOnlyList<string> requests) : IRight<IAccoun
             throw Forbidden("A user with restricted permissions may not do this.");
         }
 
-        // The operation reaches JetStream without the user, so JetStream cannot check whether the user may publish to that stream.
+        // A stream for letters is named by a request of the user itself.
         if (request.NamesStreamForLetters)
         {
             throw Forbidden("A user with restricted permissions sets bayou.dead_letters with a client library, by $JS.API.CONSUMER.CREATE.");

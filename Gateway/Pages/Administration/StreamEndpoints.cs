@@ -25,7 +25,7 @@ internal sealed class StreamEndpoints(
     {
         var name = request.Stream;
         var config = ConfigChanges.Apply(new JsonObject { ["name"] = ChannelKey.Parse(name).Name }, request.Config);
-        var answer = await jetStream.RequestAsync("STREAM.CREATE", name, body: config, dryRun: request.DryRun);
+        var answer = await jetStream.RequestAsync("STREAM.CREATE", name, body: config, dryRun: request.DryRun, grant: request.Grant);
         config = request.DryRun ? config : answer["config"]!.AsObject();
         var stored = config["subjects"] is JsonArray { Count: > 0 } list ? string.Join(", ", list) : null;
         var message = request.DryRun
@@ -51,7 +51,7 @@ internal sealed class StreamEndpoints(
 
         var result = await ConfigChanges.UpdateAsync($"Stream {name}", info, request.Config, config =>
             target is null || (config["placement"] as JsonObject)?["cluster"]?.ToString() == home
-                ? jetStream.RequestAsync("STREAM.UPDATE", name, body: config, dryRun: request.DryRun)
+                ? jetStream.RequestAsync("STREAM.UPDATE", name, body: config, dryRun: request.DryRun, grant: request.Grant)
                 : throw new AdminRefusedException(
                     AdminOutcome.Refused,
                     $"Stream {name} is moving to cluster {target}. Wait for that, or cancel the move with the placement {{\"cluster\":\"{home}\"}}."));
@@ -183,6 +183,9 @@ internal sealed record StreamReport : Report
 public record StreamRequest : ActionBody, IAccountRequest
 {
     public required string Stream { get; init; }
+
+    /// <summary>Where the caller may publish; null for everywhere. The server sets it, so it is no part of the JSON.</summary>
+    internal PublishGrant? Grant { get; init; }
 
     IAccountRequest IAccountRequest.ConfineTo(UserAccount account) => this with { Stream = account.Qualify(Stream) };
 }

@@ -34,7 +34,7 @@ public sealed class LetterStreamTests
         await guest.PutConsumerAsync("JOBS", LettersIn("OWN"));
         Assert.Contains("may not publish", await RefusalAsync(guest, "AUDIT"), StringComparison.Ordinal);
 
-        // The commands reach JetStream without their user. JSON has more than one way to spell the key.
+        // The commands name no such stream for this user. JSON has more than one way to spell the key.
         foreach (var (verb, consumer) in ((string, string)[])[("create", "other"), ("update", "c")])
         {
             foreach (var key in (string[])["bayou.dead_letters", @"bayou\u002edead_letters"])

@@ -20,8 +20,7 @@ public sealed class SurfaceTests
         "PassedUser", "Peer", "RequestInfo",
 
         // Accounts and users.
-        "Account", "AccountOptions", "AccountTable", "GatewayUser", "ImportOptions", "Secret", "StorageLimits", "SubjectPermissions",
-        "ResponsePermission", "UserPermissions",
+        "Account", "AccountOptions", "AccountTable", "GatewayUser", "ImportOptions", "Secret", "StorageLimits", "UserPermissions",
 
         // The server and its settings.
         "BatchLimits", "ClientGate", "ClusterOptions", "ConsumerPolicy", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment",

@@ -8,8 +8,8 @@ namespace Bayou.Unit.Grains.Streams;
 public sealed class SubjectTransformTests
 {
     [Theory]
-    [InlineData("a.*", "b.$x", "b.$x"), InlineData("a.>", "b.>", "b.>"), InlineData("a.*", "$1.c", ">"), InlineData("a.*", "b.{{split(1,-)}}.c", "b.>")]
-    public void Results_AreCoveredUpToTheFirstFunction(string source, string destination, string expected)
+    [InlineData("a.*", "b.$x", "b.$x"), InlineData("a.>", "b.>", "b.>"), InlineData("a.*", "$1.c", "*.c"), InlineData("a.*", "b.{{split(1,-)}}.c", "b.>")]
+    public void Results_AreCoveredUpToTheFirstFunctionThatSplits(string source, string destination, string expected)
     {
         Assert.Null(SubjectTransform.Parse(source, destination, out var transform));
         Assert.Equal(expected, transform!.Results);
