@@ -97,6 +97,12 @@ public sealed record ConsumerSettings
     /// </summary>
     [Id(40)] public byte[]? StartProgress { get; init; }
 
+    /// <summary>
+    /// The <see cref="Config"/> from which a pause or an update was made; null for any. If the consumer has another by now, the outcome is
+    /// <see cref="ConsumerOutcome.Exists"/>. Older leaders ignore it.
+    /// </summary>
+    [Id(41)] public byte[]? Replaces { get; init; }
+
     /// <summary>Time until which the consumer delivers nothing, in Unix nanoseconds; 0 for no pause.</summary>
     [Id(25)] public long PausedUntil { get; init; }
 

@@ -97,8 +97,10 @@ internal sealed partial class ChannelConsumers(
         using var turn = await _turns.TakeAsync(settings.Name);
         if (await FindAsync(settings.Name) is { } existing)
         {
+            var isOutdated = settings.Replaces?.SequenceEqual(existing.Settings.Config) == false;
+
             // Whether the log has the consumer's position was decided when it was created.
-            settings = settings with { IsVolatile = existing.Settings.IsVolatile };
+            settings = settings with { IsVolatile = existing.Settings.IsVolatile, Replaces = null };
 
             // Held messages are pending in the log, and only a consumer that orders by key can tell them from delivered ones.
             settings = settings.OrderBy.Length == 0 && existing.Settings.OrderBy.Length > 0
@@ -114,7 +116,7 @@ internal sealed partial class ChannelConsumers(
             // A released server has kept the metadata, and made no settings of them.
             var isSame = existing.Settings.Config.AsSpan().SequenceEqual(settings.Config) && (intent == ConsumerIntent.Create
                 || (!NeedsRestart(existing.Settings, settings) && settings.DeadLettersChoice == existing.Settings.DeadLettersChoice));
-            if (!isSame && (intent == ConsumerIntent.Create || await HasOtherListenerAsync(existing, settings.Address)))
+            if (!isSame && (intent == ConsumerIntent.Create || isOutdated || await HasOtherListenerAsync(existing, settings.Address)))
             {
                 return new ConsumerChange(ConsumerOutcome.Exists, await existing.InspectAsync());
             }
@@ -182,7 +184,7 @@ internal sealed partial class ChannelConsumers(
         }
 
         var created = saved is null
-            ? await Table.CreateAsync(settings.Name, () => CreateAsync(settings with { StartProgress = null }))
+            ? await Table.CreateAsync(settings.Name, () => CreateAsync(settings with { StartProgress = null, Replaces = null }))
             : await RestoreAsync(saved);
 
         // Inspect before delivering: clients read from the answer how many messages were pending before the first delivery.

@@ -6,7 +6,7 @@ namespace Bayou.Grains.Consumers;
 
 /// <summary>
 /// Converts between consumer settings and their records in the channel's log. Fields are copied by name, and one without a counterpart fails the build. The
-/// settings that say where a new consumer begins are not stored: from then on the log has its position instead.
+/// settings that say where a new consumer begins are not stored: from then on the log has its position instead. Neither is what a change replaces.
 /// </summary>
 [Mapper, UseStaticMapper(typeof(StoredFields))]
 internal static partial class ConsumerCodec
@@ -21,6 +21,7 @@ internal static partial class ConsumerCodec
     [MapperIgnoreSource(nameof(ConsumerSettings.StartDeliveries))]
     [MapperIgnoreSource(nameof(ConsumerSettings.StartProgress))]
     [MapperIgnoreSource(nameof(ConsumerSettings.TakesOver))]
+    [MapperIgnoreSource(nameof(ConsumerSettings.Replaces))]
     [MapperIgnoreTarget(nameof(ConsumerRecord.UnsureJobs))]
     [MapperIgnoreTarget(nameof(ConsumerRecord.UnsureUntil))]
     public static partial ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil, ulong passedTo);
@@ -36,5 +37,6 @@ internal static partial class ConsumerCodec
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartDeliveries))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartProgress))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.TakesOver))]
+    [MapperIgnoreTarget(nameof(ConsumerSettings.Replaces))]
     public static partial ConsumerSettings ToSettings(ConsumerRecord record, string name);
 }

@@ -21,6 +21,9 @@ internal sealed class ConsumerRequests(
     private const int NameLength = 8;
     private const string NameCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
 
+    /// <summary>A change that meets others is made again from their result. The last try replaces whatever is there, so that each request ends.</summary>
+    private const int MaxTries = 8;
+
     /// <summary>How long a consumer's configuration is cached for checking pull requests.</summary>
     private static readonly TimeSpan ConfigLife = TimeSpan.FromSeconds(2);
 
@@ -104,7 +107,7 @@ internal sealed class ConsumerRequests(
         _ => throw new NotSupportedException($"{operation} is no request about a consumer."),
     };
 
-    private async Task<object> PauseAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body)
+    private async Task<object> PauseAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body, int tries = 1)
     {
         var request = ApiJson.Read<PauseRequest>(body.Span);
         var config = SettingsCodec.ConfigOf(consumer) with { PauseUntil = request.PauseUntil };
@@ -113,13 +116,26 @@ internal sealed class ConsumerRequests(
             return obstacle;
         }
 
-        var settings = SettingsCodec.ToSettings(config, consumer.Name, consumer.Stream, consumer.Created) with { IsVolatile = consumer.IsVolatile };
+        var settings = SettingsCodec.ToSettings(config, consumer.Name, consumer.Stream, consumer.Created) with
+        {
+            IsVolatile = consumer.IsVolatile,
+            Replaces = tries < MaxTries ? consumer.Config : null,
+        };
         var change = await _changes.PutAsync(stream, settings, ConsumerIntent.Update);
+        if (FindNewer(change, settings) is { } newer)
+        {
+            return await PauseAsync(stream, newer, body, tries + 1);
+        }
+
         var remaining = PauseLeftOf(settings);
         return change?.Outcome == ConsumerOutcome.Done
             ? new PauseResult(remaining > TimeSpan.Zero, config.PauseUntil ?? default, remaining)
             : ApiErrors.ConsumerNotFound;
     }
+
+    /// <summary>The consumer's settings if a change was refused because it was made from earlier ones; null otherwise.</summary>
+    private static ConsumerSettings? FindNewer(ConsumerChange? change, ConsumerSettings sent) =>
+        change is { Outcome: ConsumerOutcome.Exists, Consumer.Settings: { } found } && sent.Replaces?.SequenceEqual(found.Config) == false ? found : null;
 
     private async Task<object> UnpinAsync(StreamSettings stream, ConsumerSettings consumer, ReadOnlyMemory<byte> body) =>
         SettingsCodec.ConfigOf(consumer).PriorityGroups?.Contains(ApiJson.Read<UnpinRequest>(body.Span).Group) != true ? ApiErrors.ConsumerInvalidPriorityGroup
@@ -291,7 +307,8 @@ internal sealed class ConsumerRequests(
         return new(filled, completed.Config, config, error);
     }
 
-    private async Task<object> PutAsync(ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known, WriteRights? rights)
+    private async Task<object> PutAsync(
+        ConsumerCreateRequest request, StreamSettings stream, Dictionary<string, ConsumerConfig> known, WriteRights? rights, byte[]? read = null, int tries = 1)
     {
         var current = known.GetValueOrDefault(request.Config.GivenName ?? "");
         var (filled, completed, config, error) = await SettleAsync(request, stream, known, rights);
@@ -304,22 +321,24 @@ internal sealed class ConsumerRequests(
         var settings = SettingsCodec.ToSettings(config, name, streams.Account.KeyOf(stream.Name), UnixTime.ToNanoseconds(time.GetUtcNow())) with
         {
             DeadLettersChoice = await letters.FindChoiceAsync(request.Config, filled, config, rights),
+            Replaces = current is not null && tries < MaxTries && request.Action != ConsumerAction.Create ? read ?? ApiJson.Write(current) : null,
         };
         var intent = known.ContainsKey(name) ? (ConsumerIntent)request.Action : ConsumerIntent.Create;
         var change = await _changes.PutAsync(stream, settings, intent);
-        if (change is { Outcome: ConsumerOutcome.Exists, Consumer.Settings: { } other } && intent != (ConsumerIntent)request.Action)
+        if (change is { Outcome: ConsumerOutcome.Exists, Consumer.Settings: { } other }
+            && (intent != (ConsumerIntent)request.Action || FindNewer(change, settings) is not null))
         {
-            // Another request has created the consumer meanwhile. Try again against its config, because only some settings may change.
+            // Another request has created, changed or paused the consumer meanwhile. Try again against its config, because only some settings may change.
             known = stream.Retention == StreamRetention.WorkQueue ? await streams.ReadConsumersAsync(stream, name: null) : known;
             known[name] = SettingsCodec.ConfigOf(other);
-            return await PutAsync(request, stream, known, rights);
+            return await PutAsync(request, stream, known, rights, other.Config, tries + 1);
         }
 
         if (change?.Outcome == ConsumerOutcome.Unavailable && current is not null && ConsumerMetadata.KeyWaits(current)
             && LetterChecks.IsChangedByPolicy(request.Config, completed, current))
         {
             // Keys wait for letters in the former stream. The client has not asked for another, so its update goes through without that change.
-            return await PutAsync(request with { Config = LetterChecks.KeepLetters(request.Config, completed, current) }, stream, known, rights);
+            return await PutAsync(request with { Config = LetterChecks.KeepLetters(request.Config, completed, current) }, stream, known, rights, read, tries);
         }
 
         _configs.Remove((stream.Name, name));

@@ -41,6 +41,7 @@ internal static partial class SettingsCodec
     [MapperIgnoreTarget(nameof(ConsumerSettings.DeadLettersChoice))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartDeliveries))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.StartProgress))]
+    [MapperIgnoreTarget(nameof(ConsumerSettings.Replaces))]
     public static partial ConsumerSettings ToSettings(ConsumerConfig config, string name, string stream, long created);
 
     /// <summary>Whether a new consumer keeps its position only at the leader, as ordered consumers ask for.</summary>

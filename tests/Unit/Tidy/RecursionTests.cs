@@ -19,7 +19,7 @@ public sealed class RecursionTests
             """,
         ["Each call removes one of three kinds of headers."] = "StreamPublisher.Take",
         ["The call comes from a timer or a queue, or after a wait for another thread, so it has a new stack."] = """
-            ChannelConsumers.EndAbandonedAsync ChannelPublisher.Follow ClientGrain.HeartbeatAsync ConsumerRequests.PutAsync
+            ChannelConsumers.EndAbandonedAsync ChannelPublisher.Follow ClientGrain.HeartbeatAsync ConsumerRequests.PauseAsync ConsumerRequests.PutAsync
             LimitedUsers.Forget RecentlyUsed.Sweep ReplicaHost.FollowLevel RouteDialer.RunAsync SiloDeliveries.BeginIfLed StreamRequests.UpdateMovingAsync
             Session.SaveSoon StreamRemovals.RemoveDone SubscriptionDelivery.LetFollow TimerTurns.PostTurn
             """,

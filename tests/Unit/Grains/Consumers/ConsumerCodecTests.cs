@@ -6,14 +6,14 @@ namespace Bayou.Unit.Grains.Consumers;
 
 public sealed class ConsumerCodecTests
 {
-    /// <summary>These say where a new consumer begins. From then on the log has its position instead.</summary>
-    private static readonly string[] OfTheStart =
+    /// <summary>These concern one request: where a new consumer begins, or what a change was made from. The log has the position instead.</summary>
+    private static readonly string[] OfRequests =
     [
         nameof(ConsumerSettings.Start), nameof(ConsumerSettings.StartAfter), nameof(ConsumerSettings.StartTime), nameof(ConsumerSettings.StartDeliveries),
-        nameof(ConsumerSettings.StartProgress), nameof(ConsumerSettings.TakesOver),
+        nameof(ConsumerSettings.StartProgress), nameof(ConsumerSettings.TakesOver), nameof(ConsumerSettings.Replaces),
     ];
 
-    public static TheoryData<string> Settings => [.. typeof(ConsumerSettings).GetProperties().Select(static property => property.Name).Except(OfTheStart)];
+    public static TheoryData<string> Settings => [.. typeof(ConsumerSettings).GetProperties().Select(static property => property.Name).Except(OfRequests)];
 
     /// <summary>A setting that the codec forgets would work until the next restart, or the next leader.</summary>
     [Theory]
