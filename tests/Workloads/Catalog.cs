@@ -19,6 +19,6 @@ internal static class Catalog
 
         return all.FindAll(workload => workload.Fits && !options.Without.Contains(workload.Name) && (options.Only.Count > 0
             ? options.Only.Contains(workload.Name)
-            : Draws.For(options.Seed, $"share of {workload.Name}").Chance(workload.Share)));
+            : options.IsSoak ? workload.Share > 0 : Draws.For(options.Seed, $"share of {workload.Name}").Chance(workload.Share)));
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Bayou.Workloads.Ledgers;
 using Bayou.Workloads.Sites;
+using Bayou.Workloads.Soaks;
 using Bayou.Workloads.Stages;
 
 namespace Bayou.Workloads;
@@ -26,9 +27,10 @@ public sealed class World
         Tls = Tls.Draw(stage, Draws.For(options.Seed, nameof(Tls)));
         _layout = new Layout(this, Draws.For(options.Seed, nameof(Layout)));
         _layout.Draw();
-        Slowness = _random.Chance(0.15) && stage.IsSimulated ? 8 : 1;
+        Slowness = (_random.Chance(0.15) && stage.IsSimulated) || options.IsSoak ? 8 : 1;
         var drawn = _random.Seconds(20, 40) * Slowness;
-        Storm = options.Storm ?? drawn;
+        Storm = options.Storm ?? (options.IsSoak ? TimeSpan.FromHours(2) : drawn);
+        Soak = options.IsSoak ? new Soak(this) : null;
         Workloads = Catalog.Draw(this);
     }
 
@@ -42,6 +44,12 @@ public sealed class World
 
     /// <summary>Null if no port is encrypted.</summary>
     public Tls? Tls { get; }
+
+    /// <summary>Null in all other worlds.</summary>
+    public Soak? Soak { get; }
+
+    /// <summary>Whether a soak measures the servers, or waits to. No fault and no procedure begins then.</summary>
+    public bool IsLull => Soak?.IsLull == true;
 
     public Usage Usage { get; } = new();
 
@@ -178,7 +186,7 @@ public sealed class World
         Story.Tell("world", "the storm begins");
         _calmSince = null;
         var working = ForAllAsync(static workload => workload.RunAsync());
-        await WaitAsync(Storm, CancellationToken.None);
+        await (Soak?.StormAsync() ?? WaitAsync(Storm, CancellationToken.None));
         Story.Tell("world", "the storm ends");
         _calmSince = Now;
         End(_stormEnded);

@@ -14,4 +14,7 @@ public sealed record WorldOptions(int Seed)
 
     /// <summary>Makes the world one hub with so many leaves of one server each; 0 for the sites that the seed draws.</summary>
     public int Trucks { get; init; }
+
+    /// <summary>Makes the world a <see cref="Soaks.Soak"/>: fixed sites with all workloads and faults, for two hours by default.</summary>
+    public bool IsSoak { get; init; }
 }

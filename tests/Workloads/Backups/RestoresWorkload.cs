@@ -27,7 +27,7 @@ public sealed class RestoresWorkload(World world) : Workload(world)
     public override async Task RunAsync()
     {
         var (first, second, publisher) = (Client("operator"), Client("operator"), Client("publisher"));
-        var roundWithNewKey = Random.Chance(_beganPlain ? 0.4 : 0.2) ? Random.Next(1, 3) : 0;
+        var roundWithNewKey = Random.Chance(_beganPlain ? 0.4 : 0.2) && _site.MayRestart ? Random.Next(1, 3) : 0;
         for (var round = 1; round <= Rounds && await PauseAsync(1); round++)
         {
             // A new key is the manual's reason to restore several streams.

@@ -204,13 +204,13 @@ public sealed class RegionsWorkload(World world) : Workload(world)
         if (_ambush is { } ambush && line.Contains(ambush.Stage, StringComparison.Ordinal))
         {
             _ambush = null;
-            Detach(KillAsync(Random.Pick(ambush.Site.Servers), ambush.Delay, ambush.Outage));
+            Detach(KillAsync(Random.Pick(ambush.Site.Mortals), ambush.Delay, ambush.Outage));
         }
     }
 
     private async Task KillAsync(Server server, double delay, TimeSpan outage)
     {
-        if (await World.WaitAsync(TimeSpan.FromSeconds(delay), World.StormEnded) && server.TryHold())
+        if (await World.WaitAsync(TimeSpan.FromSeconds(delay), World.StormEnded) && !World.IsLull && server.TryHold())
         {
             Tell($"kills {server} for {outage.TotalSeconds:F2} s");
             Ledger.Count("moves: kills");

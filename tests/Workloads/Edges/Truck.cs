@@ -223,7 +223,7 @@ internal sealed class Truck
         while (await _workload.PauseAsync(7))
         {
             var outage = Random.Seconds(2, 10) * World.Slowness;
-            if (_workload.Step($"disables the remote of {Site} for {outage.TotalSeconds:F2} s"))
+            if (!World.IsLull && _workload.Step($"disables the remote of {Site} for {outage.TotalSeconds:F2} s"))
             {
                 remote["disabled"] = true;
                 Site.LineTroubles.Begin(World.Now);

@@ -17,6 +17,8 @@ public sealed class NemesisWorkload(World world) : Workload(world)
 
     private List<Server> Everything => [.. World.Sites.SelectMany(static site => site.Processes)];
 
+    private List<Server> Mortals => Everything.FindAll(static server => !server.IsLasting);
+
     public override async Task RunAsync()
     {
         List<Func<Random, Task>> faults = [KillAsync, StopAsync, FreezeAsync];
@@ -26,7 +28,7 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         faults.AddRange(Stage.Offers(StageFault.Network) && Everything.Count > 1
             ? [IsolateAsync, CutLinkAsync, ResetAsync, SlowDownAsync, SpoilCallsAsync]
             : []);
-        var chosen = faults.FindAll(_ => Random.Chance(0.35));
+        var chosen = faults.FindAll(_ => Random.Chance(0.35) || World.Options.IsSoak);
         chosen.Add(Random.Pick(faults));
         if (Stage.Offers(StageFault.Network) && World.Sites.Count > 1)
         {
@@ -34,11 +36,11 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         }
 
         // Each fault has its own numbers and begins on time whatever became of the others, so that leaving one out changes none of the rest.
-        var (running, pause) = (new List<Task>(), Random.Pick(3, 6, 10));
+        var (running, pause) = (new List<Task>(), World.Options.IsSoak ? 3 : Random.Pick(3, 6, 10));
         while (await PauseAsync(pause))
         {
             var (fault, random) = (Random.Pick(chosen), new Random(Random.Next()));
-            if (World.Sites.TrueForAll(site => site.SparedUntil <= World.Now))
+            if (!World.IsLull && World.Sites.TrueForAll(site => site.SparedUntil <= World.Now))
             {
                 running.Add(fault(random));
             }
@@ -52,15 +54,15 @@ public sealed class NemesisWorkload(World world) : Workload(world)
     private static List<Troubles> TroublesBetween(IEnumerable<Server> these, IEnumerable<Server> those) =>
         [.. these.SelectMany(one => those.Select(other => one.Site == other.Site ? one.Site.Troubles : one.Site.LineTroubles)).Distinct()];
 
-    private TimeSpan DrawOutage(Random random) => World.Slowness > 1 && random.Chance(0.4)
+    private TimeSpan DrawOutage(Random random) => World.Slowness > 1 && random.Chance(World.Options.IsSoak ? 0.1 : 0.4)
         ? random.Seconds(LongOutageSeconds * 0.85, LongOutageSeconds)
         : random.Seconds(0.1, World.Slowness > 1 ? 60 : 15);
 
-    private Task KillAsync(Random random) => HitAsync(random, "kills", static server => server.Machine.KillAsync());
+    private Task KillAsync(Random random) => HitAsync(random, Mortals, "kills", static server => server.Machine.KillAsync());
 
-    private Task StopAsync(Random random) => HitAsync(random, "stops", static server => server.Machine.StopAsync());
+    private Task StopAsync(Random random) => HitAsync(random, Mortals, "stops", static server => server.Machine.StopAsync());
 
-    private Task CutPowerAsync(Random random) => HitAsync(random, "cuts the power of", SwitchOffAsync);
+    private Task CutPowerAsync(Random random) => HitAsync(random, Mortals, "cuts the power of", SwitchOffAsync);
 
     private Task SwitchOffAsync(Server server)
     {
@@ -68,9 +70,9 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         return server.Machine.CutPowerAsync();
     }
 
-    private Task FreezeAsync(Random random) => ToggleAsync(random, "pauses", static (server, isOn) => server.Machine.SetPaused(isOn));
+    private Task FreezeAsync(Random random) => ToggleAsync(random, Everything, "pauses", static (server, isOn) => server.Machine.SetPaused(isOn));
 
-    private Task FillDiskAsync(Random random) => ToggleAsync(random, "fills the disk of", static (server, isOn) =>
+    private Task FillDiskAsync(Random random) => ToggleAsync(random, Mortals, "fills the disk of", static (server, isOn) =>
     {
         // A write that fails ends the process.
         server.MayEndBy = EndReason.FullDisk;
@@ -80,19 +82,20 @@ public sealed class NemesisWorkload(World world) : Workload(world)
     private Task JumpClockAsync(Random random)
     {
         var by = random.Seconds(0.01, 2) * random.Pick(-1, 1);
-        return ToggleAsync(random, $"moves by {Length(by)} the clock of", (server, isOn) => server.Machine.JumpClock(isOn ? by : -by));
+        return ToggleAsync(random, Everything, $"moves by {Length(by)} the clock of", (server, isOn) => server.Machine.JumpClock(isOn ? by : -by));
     }
 
     private Task BlackOutAsync(Random random)
     {
-        var (site, outage) = (random.Pick(World.Sites), random.Seconds(0.1, 3));
+        var (site, outage) = (random.Pick(World.Sites.FindAll(static site => site.MayRestart)), random.Seconds(0.1, 3));
         return Step($"cuts the power of all {site} for {Length(outage)}")
             ? Task.WhenAll(site.Processes.ToList().Select(server => HoldAsync(server, outage, SwitchOffAsync)))
             : Task.CompletedTask;
     }
 
-    private Task ToggleAsync(Random random, string verb, Action<Server, bool> set) => HitAsync(
+    private Task ToggleAsync(Random random, List<Server> among, string verb, Action<Server, bool> set) => HitAsync(
         random,
+        among,
         verb,
         server =>
         {
@@ -101,9 +104,9 @@ public sealed class NemesisWorkload(World world) : Workload(world)
         },
         server => set(server, false));
 
-    private Task HitAsync(Random random, string verb, Func<Server, Task> begin, Action<Server>? end = null)
+    private Task HitAsync(Random random, List<Server> among, string verb, Func<Server, Task> begin, Action<Server>? end = null)
     {
-        var (server, outage) = (random.Pick(Everything), DrawOutage(random));
+        var (server, outage) = (random.Pick(among), DrawOutage(random));
         return Step($"{verb} {server} for {Length(outage)}{(server.IsHeld ? ", but it is held" : "")}")
             ? HoldAsync(server, outage, begin, end)
             : Task.CompletedTask;

@@ -51,7 +51,7 @@ public sealed class LostServerWorkload(World world) : EventLogWorkload(world)
         while (await PauseAsync(6))
         {
             var random = new Random(Random.Next());
-            var server = random.Pick(Site.Servers);
+            var server = random.Pick(Site.Mortals);
             if (Step($"loses {server} for good"))
             {
                 await hands.MaintainAsync(() => new ClusterChanges(hands, random).LoseForGoodAsync(server, Account.Qualify(Expendable)));

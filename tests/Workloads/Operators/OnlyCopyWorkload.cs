@@ -43,7 +43,7 @@ public sealed class OnlyCopyWorkload(World world) : EventLogWorkload(world)
     {
         var groups = await hands.ReadGroupsAsync(random.Pick(Site.Servers));
         if (groups?.Find(group => (string?)group["stream"] == Account.Qualify(Stream))?["replicas"]!.AsArray() is [var only]
-            && Site.Servers.Find(server => server.Name == (string?)only!["node_id"]) is { } holder
+            && Site.Mortals.Find(server => server.Name == (string?)only!["node_id"]) is { } holder
             && await new ClusterChanges(hands, random).RemoveAsync(holder))
         {
             Ledger.Count("operations: a live server with an only copy is removed");

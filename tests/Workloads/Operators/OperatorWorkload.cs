@@ -17,7 +17,7 @@ public sealed class OperatorWorkload(World world) : Workload(world)
     public override void Configure()
     {
         var largest = World.Sites.MaxBy(static site => site.Servers.Count)!;
-        _hands = new SiteOperator(this, Random.Chance(0.7) ? largest : Random.Pick(World.Sites));
+        _hands = new SiteOperator(this, Random.Chance(0.7) || World.Options.IsSoak ? largest : Random.Pick(World.Sites));
         _user = World.HasAccounts ? Random.Pick(World.Accounts).AddUser("changing-user") : null;
 
         // Each server is a zone, so that the streams of other workloads may have a replica on all.
@@ -36,12 +36,12 @@ public sealed class OperatorWorkload(World world) : Workload(world)
     public override async Task RunAsync()
     {
         var procedures = ListProcedures();
-        var chosen = procedures.FindAll(_ => Random.Chance(0.3));
+        var chosen = procedures.FindAll(_ => Random.Chance(0.3) || World.Options.IsSoak);
         chosen.Add(Random.Pick(procedures));
         while (await PauseAsync(3))
         {
             var ((name, run), random) = (Random.Pick(chosen), new Random(Random.Next()));
-            var server = random.Pick(Site.Servers);
+            var server = random.Pick(Site.Mortals);
             if (Step(name.Replace("SERVER", server.Name, StringComparison.Ordinal)))
             {
                 await run(server, random);
@@ -51,8 +51,12 @@ public sealed class OperatorWorkload(World world) : Workload(world)
 
     private List<(string Name, Func<Server, Random, Task> Run)> ListProcedures()
     {
-        List<(string, Func<Server, Random, Task>)> all = [($"changes the key of {Site}", (_, _) => this.ChangeKeyAsync(Site))];
-        Add($"restarts {Site} in turn", (_, _) => _hands.RestartEachAsync());
+        var restarted = Site.MayRestart ? _hands : new SiteOperator(this, Random.Pick(World.Sites.FindAll(static site => site.MayRestart)));
+        List<(string, Func<Server, Random, Task>)> all =
+        [
+            ($"changes the key of {restarted.Site}", (_, _) => this.ChangeKeyAsync(restarted.Site)),
+            ($"restarts {restarted.Site} in turn", (_, _) => restarted.MaintainAsync(() => restarted.RestartEachAsync())),
+        ];
         Add("edits the settings of SERVER", (server, random) => new SettingsEdits(_hands, random).EditAsync(server));
         Add("mistypes the settings of SERVER", (server, random) => new SettingsEdits(_hands, random).MistypeAsync(server));
         if (_user is not null)
@@ -74,7 +78,7 @@ public sealed class OperatorWorkload(World world) : Workload(world)
             Add("loses and removes SERVER", (server, random) => new ClusterChanges(_hands, random).ReplaceDiskAsync(server, isRemoved: true));
             Add("replaces the disk of SERVER", (server, random) => new ClusterChanges(_hands, random).ReplaceDiskAsync(server, isRemoved: false));
             Add($"adds a server to {Site}, if there is room", (_, random) =>
-                Site.Servers.Count < 5 && World.Sites.Sum(static site => site.Processes.Count) < MostProcesses
+                !World.Options.IsSoak && Site.Servers.Count < 5 && World.Sites.Sum(static site => site.Processes.Count) < MostProcesses
                     ? new ClusterChanges(_hands, random).AddServerAsync()
                     : Task.CompletedTask);
         }

@@ -26,7 +26,7 @@ public sealed class SiteOperator(Workload workload, Site site)
     /// <summary>Runs a procedure of several steps as soon as no other one is under way at the site.</summary>
     public async Task MaintainAsync(Func<Task> procedure)
     {
-        while (site.IsInMaintenance)
+        while (site.IsInMaintenance || World.IsLull)
         {
             await World.WaitAsync(0.5);
         }

@@ -21,6 +21,12 @@ internal sealed class Layout(World world, Random random)
             return;
         }
 
+        if (world.Options.IsSoak)
+        {
+            DrawSoak();
+            return;
+        }
+
         world.Accounts.AddRange(random.Chance(0.55) ? [new Account("A"), new Account("B")] : [new Account(Account.GlobalName)]);
         world.Accounts.ForEach(static account => account.Settings["jetstream"] = "enabled");
         var (hasRegions, leaves) = (random.Chance(0.25), random.Chance(0.4) ? random.Pick(1, 2, 2) : 0);
@@ -109,6 +115,20 @@ internal sealed class Layout(World world, Random random)
         SetApart();
     }
 
+    private void DrawSoak()
+    {
+        world.Accounts.AddRange(new Account("A"), new Account("B"));
+        world.Accounts.ForEach(static account => account.Settings["jetstream"] = "enabled");
+        Add("east", SiteRole.Region, servers: 3).Servers[0].IsLasting = true;
+        Add("west", SiteRole.Region, servers: 1);
+        JoinRegions();
+        JoinLeaf(Add("leaf1", SiteRole.Leaf, servers: 1));
+        JoinLeaf(Add("leaf2", SiteRole.Leaf, servers: 1));
+        world.Leaves[0].Servers[0].IsLasting = true;
+        JoinCluster(world.Main);
+        SetApart();
+    }
+
     /// <summary>Makes the lines between sites long. In a ring of leaves and regions they always are, so that a message that circles costs little.</summary>
     private void SetApart()
     {
@@ -153,7 +173,9 @@ internal sealed class Layout(World world, Random random)
 
         var cluster = site.Settings.Block("cluster");
         cluster["name"] = site.Name;
-        var login = random.Chance(0.3) ? "route:first-password@" : "";
+
+        // A first password takes a restart of every server, and a new one only reloads.
+        var login = random.Chance(0.3) || !site.MayRestart ? "route:first-password@" : "";
         cluster["routes"] = site.Servers.Select(server => $"nats://{login}{server.AddressOf(Port.Routes)}").ToJson();
         if (login.Length > 0)
         {

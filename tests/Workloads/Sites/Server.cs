@@ -32,6 +32,9 @@ public sealed class Server
     /// <summary>Settings of this process alone, which are merged over those of its site.</summary>
     public JsonObject Settings { get; } = [];
 
+    /// <summary>Whether it must live through a soak, since only an old process shows a leak. It may be paused and reloaded, but no workload ends it.</summary>
+    public bool IsLasting { get; internal set; }
+
     /// <summary>Whether a workload has taken it with <see cref="TryHold"/>.</summary>
     public bool IsHeld { get; private set; }
 

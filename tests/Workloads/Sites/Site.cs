@@ -18,6 +18,12 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>The processes that have a store.</summary>
     public List<Server> Servers => Processes.FindAll(static server => !server.IsGateway);
 
+    /// <summary>The servers that a workload may end: all, except in a soak.</summary>
+    public List<Server> Mortals => Servers.FindAll(static server => !server.IsLasting);
+
+    /// <summary>Whether all its processes may be started again in turn.</summary>
+    public bool MayRestart => !Processes.Exists(static server => server.IsLasting);
+
     /// <summary>Settings that all its processes have.</summary>
     public JsonObject Settings { get; } = [];
 

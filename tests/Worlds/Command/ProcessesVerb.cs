@@ -26,6 +26,7 @@ internal static class ProcessesVerb
             }).GetAwaiter().GetResult();
             ReplayVerb.Print(world.Ledger.Findings);
             Console.WriteLine(string.Join('\n', world.Ledger.Counts.Select(static count => $"{count.Value,9} {count.Key}")));
+            world.Soak?.Table.ForEach(Console.WriteLine);
             var isGood = world.Ledger.Findings.All(KnownFaults.Has);
             Console.WriteLine($"seed {world.Options.Seed}: {(isGood ? "passed" : "FAILED")}");
             return isGood ? 0 : 1;

@@ -15,6 +15,8 @@ internal sealed class ProcessMachine : IMachine
     private readonly string _configurationFile;
     private ServerProcess? _server;
     private Task _life = Task.CompletedTask;
+    private int _starts;
+    private long _startedAt;
     private bool _isToldToEnd;
 
     /// <summary>Whether it was told to stop when it had its handlers, so that it owes the exit code 0.</summary>
@@ -73,6 +75,7 @@ internal sealed class ProcessMachine : IMachine
         }
 
         (_isToldToEnd, _mustEndWell) = (false, false);
+        (_starts, _startedAt) = (_starts + 1, _stage.Time.GetTimestamp());
         var log = new LogEntries(_stage.Time, entry => Logged?.Invoke(entry));
         _server = ServerProcess.Begin(new ServerLaunch
         {
@@ -122,6 +125,11 @@ internal sealed class ProcessMachine : IMachine
     public void SetDiskFull(bool isFull) => throw ProcessStage.NotOffered(StageFault.FullDisk);
 
     public void JumpClock(TimeSpan by) => throw ProcessStage.NotOffered(StageFault.ClockJump);
+
+    public Footprint? ReadFootprint() =>
+        _server is { ProcessId: > 0 and var id } && ProcessFootprint.Read(id, StoreDirectory, _stage.CountConnections(this)) is { } footprint
+            ? footprint with { Start = _starts, Age = _stage.Time.GetElapsedTime(_startedAt) }
+            : null;
 
     public Task<CommandResult> RunHereAsync(IReadOnlyList<string> arguments, CancellationToken kill) =>
         _stage.RunInAsync(_folder, [.. arguments, "-c", _configurationFile], kill);

@@ -14,7 +14,7 @@ public sealed class ProcessStage : IStage, IAsyncDisposable
     private readonly Lazy<ProcessCertificates> _certificates = new();
     private readonly CancellationTokenSource _end = new();
     private readonly List<ProcessMachine> _machines = [];
-    private readonly List<Socket> _sockets = [];
+    private readonly List<(IMachine Machine, Socket Socket)> _sockets = [];
     private readonly List<Task> _commands = [];
     private readonly string _operatorFolder;
 
@@ -54,8 +54,8 @@ public sealed class ProcessStage : IStage, IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(IsEnded, this);
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-        _sockets.RemoveAll(static earlier => earlier.SafeHandle.IsClosed);
-        _sockets.Add(socket);
+        _sockets.RemoveAll(static earlier => earlier.Socket.SafeHandle.IsClosed);
+        _sockets.Add((machine, socket));
         try
         {
             await socket.ConnectAsync(IPAddress.Loopback, machine.NumberOf(port), cancellation);
@@ -98,7 +98,7 @@ public sealed class ProcessStage : IStage, IAsyncDisposable
         {
             await _end.CancelAsync();
             await Task.WhenAll([.. _machines.Select(static machine => machine.KillAsync()), .. _commands]);
-            _sockets.ForEach(static socket => socket.Dispose());
+            _sockets.ForEach(static open => open.Socket.Dispose());
             return true;
         });
         _thread.Dispose();
@@ -111,6 +111,8 @@ public sealed class ProcessStage : IStage, IAsyncDisposable
     }
 
     internal static NotSupportedException NotOffered(StageFault fault) => new($"The stage of processes has no fault {fault}.");
+
+    internal int CountConnections(IMachine machine) => _sockets.Count(open => open.Machine == machine && open.Socket.Connected);
 
     internal Task<CommandResult> RunInAsync(string folder, IReadOnlyList<string> arguments, CancellationToken kill)
     {

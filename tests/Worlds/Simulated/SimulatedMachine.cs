@@ -115,6 +115,8 @@ internal sealed class SimulatedMachine : IMachine
 
     public void JumpClock(TimeSpan by) => Clock.Jump(by);
 
+    public Footprint? ReadFootprint() => null;
+
     public Task<CommandResult> RunHereAsync(IReadOnlyList<string> arguments, CancellationToken kill) =>
         Stage.RunAsync(arguments, new CommandMachine(ConfigurationPath, Configuration, Disk) { Storage = Sizes }, kill);
 

@@ -22,6 +22,9 @@ internal sealed record WorldRun(
     private const long MostEventsOfTruck = 500_000;
     private const long MostEventsOfHubSecond = 200;
 
+    /// <summary>A soak may have so many more for each second of its storm.</summary>
+    private const long MostEventsOfSoakSecond = 20_000;
+
     public TimeSpan Storm { get; init; }
 
     public TimeSpan VirtualTime { get; private init; }
@@ -102,6 +105,7 @@ internal sealed record WorldRun(
             world.Ledger.Report($"process: throws {bug.GetType().Name}", $"{process.Name}: {bug.Message}\n{Environment.StackTrace}"));
         var trucks = world.Options.Trucks;
         var mostEvents = MostEvents + (trucks == 0 ? 0 : (trucks * MostEventsOfTruck) + ((long)world.Storm.TotalSeconds * MostEventsOfHubSecond));
+        mostEvents += world.Options.IsSoak ? (long)world.Storm.TotalSeconds * MostEventsOfSoakSecond : 0;
         try
         {
             if (!stage.Run(work, mostEvents))

@@ -65,8 +65,6 @@ public sealed class ProcessStageTests
         machine.SetPaused(isPaused: true);
         await machine.StopAsync();
         Assert.False(machine.IsRunning);
-
-        static TaskCompletionSource Signal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
     });
 
     [Fact]
@@ -103,6 +101,30 @@ public sealed class ProcessStageTests
         await Task.Yield();
         Assert.Equal(isReported ? ["[INF] Ready\nThe exit code is 3."] : [], ends);
     });
+
+    /// <summary>A shell stands for the server. At a reload it opens a file of its store twice, and one that it deletes.</summary>
+    [Fact]
+    public Task Footprint_shows_the_files_that_a_process_leaks() => RunAsync(static async stage =>
+    {
+        const string Leak = "exec 5>store/kept 6<store/kept 7>store/gone; rm store/gone; echo 1234 >&5";
+        var machine = (ProcessMachine)AddMachine(stage);
+        var (ready, leaked) = (Signal(), Signal());
+        machine.Logged = line => _ = ready.TrySetResult() || leaked.TrySetResult();
+        machine.Wrapper = ["sh", "-c", $"trap '{Leak}; echo \"[$$] [INF] Leaked\"' HUP; echo \"[$$] [INF] Ready\"; while :; do sleep 0.05; done"];
+        machine.Start();
+        await ready.Task;
+        var first = machine.ReadFootprint()!;
+        machine.Reload();
+        await leaked.Task;
+        var last = machine.ReadFootprint()!;
+        await machine.KillAsync();
+
+        Assert.Equal((first.Start, first.Files + 2, 1, 5), (last.Start, last.Files, last.StoreFiles, last.StoreBytes));
+        Assert.InRange(last.OwnBytes, 1, last.ResidentBytes);
+        Assert.Null(machine.ReadFootprint());
+    });
+
+    private static TaskCompletionSource Signal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private static IMachine AddMachine(IStage stage)
     {
