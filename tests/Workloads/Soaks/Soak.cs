@@ -82,7 +82,16 @@ public sealed class Soak
         var footprints = await Task.WhenAll(servers.Select(MeasureAsync));
         _world.Story.Tell("soak", $"ends the {name} lull");
         IsLull = false;
-        return servers.Zip(footprints).Where(static pair => pair.Second is not null).ToDictionary(static pair => pair.First, static pair => pair.Second!);
+        var measured = servers.Zip(footprints).Where(static pair => pair.Second is not null)
+            .ToDictionary(static pair => pair.First, static pair => pair.Second!);
+
+        // A run that is broken off has no table.
+        foreach (var line in measured.Select(pair => Growth.Row(pair.Key, name, pair.Value)).Prepend(Growth.Heading).Where(_ => measured.Count > 0))
+        {
+            _world.Story.Tell("soak", line);
+        }
+
+        return measured;
     }
 
     private async Task<Footprint?> MeasureAsync(Server server)
