@@ -1,6 +1,6 @@
 namespace Bayou.Workloads.Stages;
 
-/// <summary>What the process of a server holds at one moment.</summary>
+/// <summary>Memory, files and sockets of a server's process at one moment.</summary>
 public sealed record Footprint
 {
     /// <summary>Counts the starts on its machine, so that two readings with the same number are of one process.</summary>
@@ -13,7 +13,7 @@ public sealed record Footprint
     /// <summary>The resident memory without the pages of the program, which come and go with the system's cache.</summary>
     public long OwnBytes { get; init; }
 
-    /// <summary>What the last garbage collection has left, by the server's metrics. A machine leaves it 0.</summary>
+    /// <summary>The heap that the last garbage collection has left, by the server's metrics. A machine leaves it 0.</summary>
     public long HeapBytes { get; init; }
 
     /// <summary>Open descriptors other than sockets and <see cref="StoreFiles"/>. A file that is deleted, or opened a second time, counts here.</summary>

@@ -56,7 +56,7 @@ public interface IMachine
     /// <summary>Sets the time of day forward, or back.</summary>
     void JumpClock(TimeSpan by);
 
-    /// <summary>What its server holds now; null if none runs, or if it is simulated.</summary>
+    /// <summary>Measures its server; null if none runs, or if it is simulated.</summary>
     Footprint? ReadFootprint();
 
     /// <summary>Runs <c>bayou arguments -c file</c> on this machine, for a command that works on the store, such as <c>restore</c>.</summary>
