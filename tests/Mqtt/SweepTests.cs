@@ -72,6 +72,39 @@ public sealed class SweepTests
         await Eventually.HoldsAsync(async () => await CountAsync(nats, "$MQTT_log_shop%2E1") == 9);
     }
 
+    /// <summary>The list of its topics takes seconds over this line, so the sessions are tended in between.</summary>
+    [Fact]
+    public async Task A_long_sweep_is_not_repeated_while_nothing_changes()
+    {
+        const int Count = 100;
+        const int Speed = 30_000;
+        var leafPort = FreePort.Find();
+        await using var hub = new Hub(leafPort);
+        using var line = new TestKit.Wire(leafPort);
+        await using var edge = new Edge(line.Port);
+        await hub.GetAsync();
+        using var away = await edge.ConnectAsync(Hello.Lasting());
+        await away.SubscribeAsync("device/#", 1);
+        await away.DisconnectAsync();
+        using var publisher = await edge.ConnectAsync(new Hello());
+        for (var number = 0; number < Count; number++)
+        {
+            await publisher.PublishAsync($"device/{number}".PadRight(1000, 'x'), "open");
+        }
+
+        line.BytesPerSecond = Speed;
+        await publisher.PublishAsync("device/last", "open");
+        var before = line.CarriedBytes;
+        await Eventually.HoldsAsync(() => Task.FromResult(line.CarriedBytes > before + (Count * 1000)));
+        await Eventually.HoldsAsync(async () =>
+        {
+            // Longer than two pauses between sweeps.
+            before = line.CarriedBytes;
+            await Task.Delay(TimeSpan.FromSeconds(6), TestContext.Current.CancellationToken);
+            return line.CarriedBytes < before + Speed;
+        });
+    }
+
     [Fact]
     public async Task A_new_max_session_expiry_ends_sessions_that_are_away_already()
     {

@@ -48,8 +48,11 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
     private ulong _version;
 
-    /// <summary>The end of the log and the version of the sessions at the last trim that left nothing to do.</summary>
-    private (ulong End, ulong Version) _trimmed;
+    /// <summary>The stream removes an expired session without a new version, and its messages must go all the same.</summary>
+    private long _expiredCount;
+
+    /// <summary>The end of the log and the state of the sessions before the last trim that left nothing to do.</summary>
+    private (ulong End, ulong Version, long ExpiredCount) _trimmed;
 
     /// <summary>The ends of the log at the last two sweeps.</summary>
     private (ulong Former, ulong Last) _ends;
@@ -81,15 +84,14 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         }
 
         // Trim only to the end that the previous sweep has seen: a subscription that is not saved yet may need newer messages.
-        var (end, version, tendedAt) = (_ends.Last, _version, _tendedAt);
+        var state = (End: _ends.Last, _version, _expiredCount);
         LogCount = log.Messages;
-        if (log.Messages > 0 && _trimmed != (end, version))
+        if (log.Messages > 0 && _trimmed != state)
         {
-            // A session that expires meanwhile leaves messages for the next sweep.
-            _trimmed = await TrimAsync(log.FirstSequence, end) && tendedAt == _tendedAt ? (end, version) : default;
+            _trimmed = await TrimAsync(log.FirstSequence, state.End) ? state : default;
         }
 
-        _ends = (end, log.LastSequence);
+        _ends = (state.End, log.LastSequence);
     }
 
     private async Task TendAsync()
@@ -291,9 +293,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
         lock (_sessions)
         {
             Forget(entry.Session.Key);
-
-            // The stream removes a record without a new version, and the session's messages must go all the same.
-            _trimmed = entry.Patterns.Length > 0 ? default : _trimmed;
+            _expiredCount += entry.Patterns.Length > 0 ? 1 : 0;
         }
     }
 
