@@ -87,9 +87,11 @@ public sealed class SweepTests
         await away.SubscribeAsync("device/#", 1);
         await away.DisconnectAsync();
         using var publisher = await edge.ConnectAsync(new Hello());
+        var random = new Random(1);
         for (var number = 0; number < Count; number++)
         {
-            await publisher.PublishAsync($"device/{number}".PadRight(1000, 'x'), "open");
+            // The connection compresses what it can.
+            await publisher.PublishAsync($"device/{random.GetHexString(2000)}", "open");
         }
 
         line.BytesPerSecond = Speed;
