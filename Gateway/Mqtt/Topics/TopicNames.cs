@@ -84,6 +84,7 @@ internal static class TopicNames
         return subject.ContainsAny((byte)'+', (byte)'#') || !PacketReader.IsPrintable(topic[..length]) ? 0 : length;
     }
 
+    /// <summary>Returns 0 for a slash that stands for nothing. It would give a topic a second subject, which permissions do not name.</summary>
     private static int WriteUnescaped(ReadOnlySpan<byte> subject, Span<byte> topic)
     {
         if (!subject.Contains(Slash))
@@ -109,6 +110,11 @@ internal static class TopicNames
                     [Slash, var high, var low, ..] when Unescape(high, low, isWholeToken: token.Length == 3) is { } letter => (letter, 3),
                     _ => (rest[0], 1),
                 };
+                if (topic[length - 1] == Slash)
+                {
+                    return 0;
+                }
+
                 rest = rest[count..];
             }
         }

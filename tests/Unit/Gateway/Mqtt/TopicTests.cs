@@ -33,6 +33,25 @@ public sealed class TopicTests
         }
     }
 
+    /// <summary>Otherwise a second subject of a topic would get past the permissions and filters that name the first.</summary>
+    [Fact]
+    public void AnySubject_HasItsOwnTopicOrNone()
+    {
+        var (random, topicCount) = (new Random(TestSeed.Value), 0);
+        for (var round = 0; round < 20_000; round++)
+        {
+            var subject = Encoding.UTF8.GetBytes(string.Concat(random.GetItems(["/", "/", ".", "20", "2A", "3E", "09", "a", "ü"], random.Next(1, 7))));
+            var topic = new byte[subject.Length];
+            if (SubjectRules.IsValidLiteral(subject) && TopicNames.WriteTopic(subject, topic) is > 0 and var length)
+            {
+                Assert.Equal(Encoding.UTF8.GetString(subject), Encoding.UTF8.GetString(TopicNames.ToSubject(topic.AsSpan(0, length))!));
+                topicCount++;
+            }
+        }
+
+        Assert.InRange(topicCount, 1000, 20_000);
+    }
+
     /// <summary>The library of Mosquitto takes a packet with such a character for malformed.</summary>
     [Theory, InlineData(0x01), InlineData(0x09), InlineData(0x7F), InlineData(0x9F), InlineData(0xFDD0), InlineData(0xFFFE), InlineData(0x10FFFF)]
     public void ControlCharacterOfANatsClient_ReachesNoDevice(int character)
