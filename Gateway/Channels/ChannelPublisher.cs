@@ -534,7 +534,8 @@ public sealed partial class ChannelPublisher(
         var text = verdict.Reason switch
         {
             PublishRefusal.Duplicate => null,
-            PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject => "the stream is full, and discards new messages",
+            PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes => "the stream is full, and discards new messages",
+            PublishRefusal.TooManyOfSubject => "their subject has max_msgs_per_subject, and the stream discards new messages",
             PublishRefusal.Sealed => "the stream is sealed",
             _ when RefusedPublish.LacksRoom(verdict) => verdict.Detail,
             _ => isTold ? null : "their headers ask for what the stream does not have or allow",

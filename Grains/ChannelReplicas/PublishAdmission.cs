@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 using Bayou.Replication;
@@ -109,6 +110,18 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
             FillsWhole(batch, channel.Room.Limit) || FillsWhole(batch, channel.Quota?.Quota.MaxBytes),
         _ => false,
     };
+
+    /// <summary>
+    /// Whether a device's message would wait for ever if its subject is full, since nothing leaves the stream by itself. Only the first of a run counts: the
+    /// others may be refused for an earlier one.
+    /// </summary>
+    public bool NeverGetsSubject(in RecordBatch batch)
+    {
+        var offset = 0;
+        return batch.Count == 1
+            && channel.Stream is { DiscardsNewPerSubject: true, Retention: StreamRetention.Limits, MaxAge.Ticks: <= 0, AllowsTtl: false }
+            && batch.TryReadAt(ref offset, 0, out var only) && (only.Run & RunMark.Continues) == 0;
+    }
 
     /// <summary>
     /// Only batches with a producer skip the sync. Copies and the dead letters of consumers have none: they are removed elsewhere once they are stored here.

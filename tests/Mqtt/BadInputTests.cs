@@ -32,6 +32,7 @@ public sealed class BadInputTests(SharedServer server)
         ["empty topic: v3 4.7.3-1; v5 4.7.3-1"] = (Packet(0x30, [.. Text(""), 0]), 0x82),
         ["length of five bytes"] = ([0x30, 0x80, 0x80, 0x80, 0x80, 1], 0x81),
         ["5: more than max_payload"] = ([0x30, .. VarInt(100_001)], 0x95),
+        ["5: too many filters"] = (Packet(0xA2, [.. Two(1), 0, .. Enumerable.Repeat(Text("a"), 100_001).SelectMany(static one => one)]), 0x95),
         ["packet of a server"] = (Packet(0xD0, []), 0x82),
         ["3: SUBSCRIBE without a filter: v3 3.8.3-3"] = (Packet(0x82, Two(1)), 0),
         ["3: UNSUBSCRIBE without a filter: v3 3.10.3-2"] = (Packet(0xA2, Two(1)), 0),

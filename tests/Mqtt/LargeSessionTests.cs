@@ -94,6 +94,57 @@ public sealed class LargeSessionTests
         }
     }
 
+    /// <inheritdoc cref="A_subscribe_costs_the_same_among_many_filters_while_messages_arrive"/>
+    [Fact, Trait("Stage", "extended")]
+    public async Task A_subscribe_costs_the_same_among_many_shared_filters()
+    {
+        const string Allocated = "dotnet_gc_heap_total_allocated";
+        await using var server = new MqttServer();
+        using var client = await ConnectAsync(await server.GetPortAsync(), Hello.Lasting(5));
+        var count = 0;
+        var (few, many) = (await MeasureAsync(1500), await MeasureAsync(6000));
+        Assert.True(many < 1.5 * few, $"{many} bytes among many filters, and {few} among few");
+
+        async Task<double> MeasureAsync(int filterCount)
+        {
+            while (count < filterCount)
+            {
+                await client.SubscribeAsync([.. Enumerable.Range(0, 500).Select(_ => ($"$share/g/{count++}", 1))]);
+            }
+
+            var least = double.MaxValue;
+            for (var round = 0; round < 20; round++)
+            {
+                var before = await server.ReadMetricAsync(Allocated);
+                for (var number = 0; number < 10; number++)
+                {
+                    await client.SubscribeAsync($"$share/g/{count++}", 1);
+                }
+
+                least = Math.Min(least, await server.ReadMetricAsync(Allocated) - before);
+            }
+
+            return least;
+        }
+    }
+
+    /// <summary>MQTT.js sends one such packet when it has connected again.</summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task All_filters_of_a_session_fit_into_one_packet()
+    {
+        await using var server = new MqttServer();
+        var filters = Enumerable.Range(0, 10_000).Select(static number => $"homeassistant/sensor/living-room-{number}/temperature/state").ToList();
+        using var client = await ConnectAsync(await server.GetPortAsync());
+        Assert.All(await client.SubscribeAsync([.. filters.Select(static filter => (filter, 1))]), static granted => Assert.Equal(1, granted));
+        await client.SendAsync(Packet(0xA2, [.. Two(1), .. filters.Skip(1).SelectMany(Text)]));
+        await client.ExpectAsync(0xB0);
+
+        using var publisher = await ConnectAsync(server.Port);
+        await publisher.PublishAsync(filters[1], "ended");
+        await publisher.PublishAsync(filters[0], "kept");
+        Assert.Equal("kept", await client.TakeAsync());
+    }
+
     [Fact]
     public async Task A_pattern_that_two_filters_have_stays_until_both_have_ended()
     {

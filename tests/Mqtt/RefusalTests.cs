@@ -34,6 +34,37 @@ public sealed class RefusalTests(SharedServer server)
         Assert.Equal(version == 5 ? 2 : 3, stream.Info.State.Messages);
     }
 
+    /// <summary>The stream refuses the messages behind the second one too, for the sake of their order. They must not count as refused for good.</summary>
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task A_second_message_for_a_subject_that_is_written_once_waits_only_if_the_first_can_leave(bool isQueue)
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new(_name, [$"{_name}.*"])
+        {
+            Discard = StreamConfigDiscard.New,
+            DiscardNewPerSubject = true,
+            MaxMsgsPerSubject = 1,
+            Retention = isQueue ? StreamConfigRetention.Workqueue : StreamConfigRetention.Limits,
+        });
+        using var device = await ConnectAsync(server.Port, Hello.Lasting(5));
+        await device.PublishAsync($"{_name}/a", "first");
+        foreach (var (place, topic) in "abc".Index())
+        {
+            await device.SendAsync(device.EncodePublish($"{_name}/{topic}", "later", qos: 1, place + 1));
+        }
+
+        if (isQueue)
+        {
+            await device.PingAsync();
+            await stream.PurgeAsync(new() { Seq = 2 });
+        }
+
+        Assert.Equal(
+            (isQueue ? 0 : 0x83, 0, 0), (await device.ExpectAckAsync(PubAck, 1), await device.ExpectAckAsync(PubAck, 2), await device.ExpectAckAsync(PubAck, 3)));
+        await stream.RefreshAsync();
+        Assert.Equal(3, stream.Info.State.Messages);
+    }
+
     [Fact]
     public async Task A_refused_message_of_qos_2_reaches_a_session_once_although_its_answer_is_lost()
     {

@@ -22,6 +22,9 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
     /// <summary>The limit for packets without a payload, and for CONNECT, whose will has a limit of its own.</summary>
     private const int MaxControlBytes = 256 << 10;
 
+    /// <summary>Clients subscribe to all their filters in one packet when they connect again. The second half is for lengths and options.</summary>
+    private const int MaxFilterPacketBytes = 2 * MaxSessionFilterBytes;
+
     /// <summary>The least time for CONNECT, unless <c>mqtt</c> sets one. A cellular modem takes several seconds.</summary>
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(30);
 
@@ -132,7 +135,7 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
                     continue;
                 }
 
-                if (length > (kind == PacketKind.Publish ? _maxPayloadBytes : MaxControlBytes))
+                if (length > (kind == PacketKind.Publish ? _maxPayloadBytes : LimitOf(kind)))
                 {
                     throw new MqttException(ReasonCode.PacketTooLarge, $"a packet has {length} bytes");
                 }
@@ -162,6 +165,8 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
 
         return error == ProtocolError.None ? ParseStatus.Complete : ParseStatus.ProtocolError;
     }
+
+    private int LimitOf(PacketKind kind) => _isAccepted && kind is PacketKind.Subscribe or PacketKind.Unsubscribe ? MaxFilterPacketBytes : MaxControlBytes;
 
     public bool TryContinue([NotNullWhen(true)] out Task? work)
     {

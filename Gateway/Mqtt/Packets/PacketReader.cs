@@ -11,6 +11,11 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
 {
     private const int MaxVarIntBytes = 4;
 
+    /// <summary>Each filter takes far more memory than its few bytes in a packet.</summary>
+    private const int MaxFilters = 100_000;
+
+    private int _filterCount;
+
     /// <summary>The bytes that have not been read.</summary>
     public ReadOnlySpan<byte> Rest { get; private set; } = body;
 
@@ -103,7 +108,9 @@ internal ref struct PacketReader(ReadOnlySpan<byte> body)
     public string ReadString() => Encoding.UTF8.GetString(ReadText());
 
     public string ReadFilter() =>
-        ReadString() is var filter && IsFilter(filter) ? filter : throw MqttException.Malformed("a topic filter is empty, or has a misplaced wildcard");
+        ++_filterCount > MaxFilters ? throw new MqttException(ReasonCode.PacketTooLarge, $"a packet has more than {MaxFilters} filters")
+        : ReadString() is var filter && IsFilter(filter) ? filter
+        : throw MqttException.Malformed("a topic filter is empty, or has a misplaced wildcard");
 
     /// <summary>The bytes of a packet's properties; empty for a client of version 3.1.1, which has none.</summary>
     public ReadOnlySpan<byte> ReadProperties(bool isVersion5) => isVersion5 ? Take(ReadVarInt()) : default;

@@ -50,6 +50,11 @@ internal sealed partial class Session
                 {
                     _retainedReads.Remove(filter);
                 }
+
+                if (subscription.Filter.Group is not null)
+                {
+                    NoteShare(filter, table.Find(filter));
+                }
             }
 
             NoteEnded(changes.Select(static change => change.Subscription).Where(one => table.Find(one.Record.Filter) is null));

@@ -19,6 +19,9 @@ internal sealed partial class Session
     /// <summary>The memberships by their filters.</summary>
     private readonly Dictionary<string, ShareMember> _memberships = new(StringComparer.Ordinal);
 
+    /// <summary>The shared filters that have changed since the memberships last followed them, each with its subscription; null for none.</summary>
+    private readonly Dictionary<string, SessionSubscription?> _changedShares = new(StringComparer.Ordinal);
+
     /// <summary>With those that have unsubscribed and still have messages. The first that has unread messages is read next.</summary>
     private readonly List<ShareMember> _members = [];
 
@@ -44,17 +47,19 @@ internal sealed partial class Session
         List<ShareMember> changed = [];
         lock (_gate)
         {
-            var wanted = Subscriptions.Where(static one => one is { Filter.Group: not null, IsHidden: false })
-                .ToDictionary(static one => one.Record.Filter, StringComparer.Ordinal);
-            foreach (var filter in _memberships.Keys.Where(filter => !wanted.ContainsKey(filter)).ToList())
+            foreach (var (filter, subscription) in _changedShares)
             {
-                _memberships.Remove(filter, out var member);
-                member!.Unsubscribe();
-                changed.Add(member);
-            }
+                if (subscription is null && _memberships.Remove(filter, out var ended))
+                {
+                    ended.Unsubscribe();
+                    changed.Add(ended);
+                }
 
-            foreach (var (filter, subscription) in _isEnded ? [] : wanted)
-            {
+                if (subscription is null || _isEnded)
+                {
+                    continue;
+                }
+
                 if (_memberships.TryGetValue(filter, out var member))
                 {
                     (member.Subscription, member.Rights) = (subscription, DescribeRights(subscription));
@@ -73,6 +78,8 @@ internal sealed partial class Session
                 _members.Add(member);
                 changed.Add(member);
             }
+
+            _changedShares.Clear();
         }
 
         await Task.WhenAll(changed.Select(static member => member.Share.SaveAsync()));
@@ -102,6 +109,20 @@ internal sealed partial class Session
 
         Array.ForEach(members, member => member.Leave(stays: isLasting && member.Subscription.Record.ReadsLog));
         return Task.WhenAll(members.Select(static member => member.Share.SaveAsync()));
+    }
+
+    /// <summary>Under the lock: notes what has become of a shared filter. One that comes and goes without a membership leaves nothing.</summary>
+    private void NoteShare(string filter, SessionSubscription? current)
+    {
+        var wanted = current is { IsHidden: false } ? current : null;
+        if (wanted is null && !_memberships.ContainsKey(filter))
+        {
+            _changedShares.Remove(filter);
+        }
+        else
+        {
+            _changedShares[filter] = wanted;
+        }
     }
 
     private void Expel() => _ = Task.Run(async () => _fail(await ExplainLossAsync(isOfShare: true)));

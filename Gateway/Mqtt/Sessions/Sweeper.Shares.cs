@@ -19,7 +19,7 @@ internal sealed partial class Sweeper
             var session = _sessions.GetValueOrDefault(member.Session);
             var isConnected = member.Server is { } server && server == session?.Session.Record?.Server
                 && (server != owners.Server || shares.Has(key, member.Id));
-            var stays = session?.SharedFilters.Contains(share.ClientId, StringComparer.Ordinal) == true;
+            var stays = session is not null && Array.BinarySearch(session.SharedFilters, share.ClientId, StringComparer.Ordinal) >= 0;
             if (!isConnected && (member.Server is not null || !stays))
             {
                 shares.Dismiss(share.ClientId, new Dismissal(member.Id, stays));

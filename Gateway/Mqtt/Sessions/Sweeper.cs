@@ -422,6 +422,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
             var hasOnlyRetained = record.Sent.Length > 0 && Array.TrueForAll(record.Sent, static sent => sent.IsRetained);
             Progress = (Floor, hasOnlyRetained ? record.Sent.Min(static sent => sent.Sequence) : 0);
             SharedFilters = [.. record.Subscriptions.Where(static one => one.ReadsLog).Select(static one => one.Filter).Where(TopicFilter.IsShared)];
+            Array.Sort(SharedFilters, StringComparer.Ordinal);
         }
 
         /// <summary>Without its record if the client is away and has left no will, since such sessions are many.</summary>
@@ -435,7 +436,7 @@ internal sealed partial class Sweeper(AccountStores stores, SessionOwners owners
 
         public string[] Patterns { get; }
 
-        /// <summary>The shared subscriptions whose messages wait for the session while it is away.</summary>
+        /// <summary>The shared subscriptions whose messages wait for the session while it is away. Sorted, since each of them looks itself up.</summary>
         public string[] SharedFilters { get; }
 
         /// <summary>The session needs no message of the log up to this sequence.</summary>
