@@ -316,6 +316,14 @@ public sealed class OptionKeyTests
     }
 
     [Fact]
+    public void MinutesWithoutQuotesBeyondALimit_AreRefusedWithTheCause()
+    {
+        var error = Assert.Single(Errors(LoadText("bayou { calls { timeout: 5m } }")));
+        Assert.EndsWith("not 5m, which is 5000000 seconds; put it in quotes", error, StringComparison.Ordinal);
+        Valid(LoadText("bayou { calls { timeout: \"5m\" } }"));
+    }
+
+    [Fact]
     public void AWrongStore_IsRefused() =>
         Assert.Equal("bayou: bayou.conf:1:13: store must be FILE, MEMORY or SQL, not \"tape\"", Assert.Single(Errors(LoadText("streaming { store: tape }"))));
 

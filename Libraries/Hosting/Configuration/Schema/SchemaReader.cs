@@ -11,6 +11,9 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
 {
     private string _path = "";
 
+    /// <summary>The last time that was read which looks like minutes and is millions of seconds. A refusal must say so, since errors hide warnings.</summary>
+    private ConfigInteger? _bareMinutes;
+
     public ConfigReport Report { get; } = report;
 
     /// <summary>Whether an unknown key is ignored with a warning, as NATS Streaming does, rather than an error, as NATS does.</summary>
@@ -89,6 +92,7 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
         {
             if (entry.Value is ConfigInteger number && (type == OptionType.Duration || (type == OptionType.Seconds && IsMinutes(number))))
             {
+                _bareMinutes = IsMinutes(number) ? number : null;
                 WarnAboutBareNumber(entry, number);
             }
 
@@ -124,8 +128,11 @@ internal sealed class SchemaReader(ConfigReport report, ConfigurationEnvironment
     public void AddError(ConfigEntry entry, string message) => Report.AddError(entry.Location, message);
 
     /// <summary>Reports a value that the option does not take, with what it takes: <c>port must be a whole number, not "x"</c>.</summary>
-    public void Refuse(ConfigEntry entry, string allowed, string hint = "") =>
+    public void Refuse(ConfigEntry entry, string allowed, string hint = "")
+    {
+        hint = ReferenceEquals(entry.Value, _bareMinutes) ? $", which is {_bareMinutes.Number} seconds; put it in quotes" : hint;
         Report.AddError(entry.Location, $"{entry.Key} must be {allowed}, not {Shown(entry)}{hint}");
+    }
 
     public void AddWithoutEffect(ConfigEntry entry, string because = "")
     {
