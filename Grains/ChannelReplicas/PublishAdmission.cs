@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
+using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Replication;
 using Google.Protobuf;
@@ -119,7 +120,8 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     {
         var offset = 0;
         return batch.Count == 1
-            && channel.Stream is { DiscardsNewPerSubject: true, Retention: StreamRetention.Limits, MaxAge.Ticks: <= 0, AllowsTtl: false }
+            && channel.Stream is { DiscardsNewPerSubject: true, Retention: StreamRetention.Limits, MaxAge.Ticks: <= 0 }
+            && channel.Tail!.Stream is { Timers.NextDue: DueOrder.Never }
             && batch.TryReadAt(ref offset, 0, out var only) && (only.Run & RunMark.Continues) == 0;
     }
 

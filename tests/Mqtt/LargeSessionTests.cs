@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Bayou.TestKit;
 using NATS.Client.JetStream;
 using NATS.Net;
@@ -143,6 +144,35 @@ public sealed class LargeSessionTests
         await publisher.PublishAsync(filters[1], "ended");
         await publisher.PublishAsync(filters[0], "kept");
         Assert.Equal("kept", await client.TakeAsync());
+    }
+
+    /// <summary>
+    /// The time of a processor stands for work here, since other programs change it little. The cheapest of some rounds is one in which no code is compiled.
+    /// </summary>
+    [Fact, Trait("Stage", "extended")]
+    public async Task The_work_until_the_first_message_grows_no_faster_than_the_filters_of_a_packet()
+    {
+        await using var server = new MqttServer { MoreMqtt = "max_subscriptions: 64000" };
+        using var publisher = await ConnectAsync(await server.GetPortAsync());
+        await publisher.PublishAsync("other", "retained", retain: true);
+        using var process = Process.GetProcessById((await server.GetAsync()).ProcessId);
+        var (few, many) = (await MeasureAsync(4000), double.MaxValue);
+        for (var round = 0; round < 3 && many > 48 * few; round++)
+        {
+            many = await MeasureAsync(64_000);
+        }
+
+        Assert.True(many <= 48 * few, $"{many} s for 16 times as many filters as took {few} s");
+
+        async Task<double> MeasureAsync(int count)
+        {
+            var (name, before) = (UniqueName.Inbox(), process.TotalProcessorTime);
+            using var client = await ConnectAsync(server.Port);
+            await client.SubscribeAsync([.. Enumerable.Range(0, count).Select(number => ($"{name}/{number}", 0))]);
+            await publisher.PublishAsync($"{name}/0", "new");
+            Assert.Equal("new", await client.TakeAsync());
+            return (process.TotalProcessorTime - before).TotalSeconds;
+        }
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using Bayou.TestKit;
+using NATS.Client.Core;
 using NATS.Client.JetStream;
 using NATS.Client.JetStream.Models;
 using NATS.Net;
@@ -35,8 +36,8 @@ public sealed class RefusalTests(SharedServer server)
     }
 
     /// <summary>The stream refuses the messages behind the second one too, for the sake of their order. They must not count as refused for good.</summary>
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task A_second_message_for_a_subject_that_is_written_once_waits_only_if_the_first_can_leave(bool isQueue)
+    [Theory, InlineData("plain", false), InlineData("queue", true), InlineData("unused TTL", false), InlineData("TTL", true)]
+    public async Task A_second_message_for_a_subject_that_is_written_once_waits_only_if_the_first_can_leave(string kind, bool waits)
     {
         await using var nats = await server.ConnectNatsAsync();
         var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new(_name, [$"{_name}.*"])
@@ -44,25 +45,57 @@ public sealed class RefusalTests(SharedServer server)
             Discard = StreamConfigDiscard.New,
             DiscardNewPerSubject = true,
             MaxMsgsPerSubject = 1,
-            Retention = isQueue ? StreamConfigRetention.Workqueue : StreamConfigRetention.Limits,
+            Retention = kind == "queue" ? StreamConfigRetention.Workqueue : StreamConfigRetention.Limits,
+            AllowMsgTTL = kind.EndsWith("TTL", StringComparison.Ordinal),
         });
         using var device = await ConnectAsync(server.Port, Hello.Lasting(5));
-        await device.PublishAsync($"{_name}/a", "first");
+        var headers = kind == "TTL" ? new NatsHeaders { ["Nats-TTL"] = "1h" } : null;
+        (await nats.CreateJetStreamContext().PublishAsync($"{_name}.a", "first", headers: headers)).EnsureSuccess();
         foreach (var (place, topic) in "abc".Index())
         {
             await device.SendAsync(device.EncodePublish($"{_name}/{topic}", "later", qos: 1, place + 1));
         }
 
-        if (isQueue)
+        if (waits)
         {
             await device.PingAsync();
             await stream.PurgeAsync(new() { Seq = 2 });
         }
 
         Assert.Equal(
-            (isQueue ? 0 : 0x83, 0, 0), (await device.ExpectAckAsync(PubAck, 1), await device.ExpectAckAsync(PubAck, 2), await device.ExpectAckAsync(PubAck, 3)));
+            (waits ? 0 : 0x83, 0, 0), (await device.ExpectAckAsync(PubAck, 1), await device.ExpectAckAsync(PubAck, 2), await device.ExpectAckAsync(PubAck, 3)));
         await stream.RefreshAsync();
         Assert.Equal(3, stream.Info.State.Messages);
+    }
+
+    /// <summary>The pause before a further try is half a minute here, and a few of them are more than the test waits.</summary>
+    [Fact]
+    public async Task Messages_for_a_subject_that_stays_full_cause_no_pause_among_others()
+    {
+        await using var patient = new MqttServer { More = "bayou { calls { job_pause: 600s } }" };
+        await using var nats = await patient.ConnectNatsAsync();
+        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new("ONCE", ["once.*"])
+        {
+            Discard = StreamConfigDiscard.New,
+            DiscardNewPerSubject = true,
+            MaxMsgsPerSubject = 1,
+        });
+        using var device = await ConnectAsync(patient.Port, Hello.Lasting(5));
+        await device.PublishAsync("once/full", "first");
+        var ids = Enumerable.Range(1, 20).ToList();
+        await device.SendAsync([.. ids.SelectMany(id => device.EncodePublish(id % 2 == 0 ? $"once/{id}" : "once/full", "later", qos: 1, id))]);
+
+        await ExpectAcksAsync().WaitAsync(Timeouts.Long);
+        await stream.RefreshAsync();
+        Assert.Equal(11, stream.Info.State.Messages);
+
+        async Task ExpectAcksAsync()
+        {
+            foreach (var id in ids)
+            {
+                Assert.Equal(id % 2 == 0 ? 0 : 0x83, await device.ExpectAckAsync(PubAck, id));
+            }
+        }
     }
 
     [Fact]

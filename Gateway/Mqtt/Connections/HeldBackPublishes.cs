@@ -216,8 +216,8 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                 }
                 else
                 {
-                    await StoreAsync(await KeepLedAsync(burst));
-                    length = Math.Min(2 * length, MaxBurst);
+                    var mustGoAlone = await StoreAsync(await KeepLedAsync(burst), isOneEach: length == 1);
+                    length = mustGoAlone ? 1 : Math.Min(2 * length, MaxBurst);
                     if (_resting.Count == 0)
                     {
                         backoff.Reset();
@@ -354,7 +354,10 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         Task.WhenAll(copies.Select(copy => client.RenewAsync(copy.Refused, copy.Since, copy.HeldAt, _sender.Refusals!).AsTask()));
 
     /// <summary>Sends messages again, and removes those that need no further try.</summary>
-    private async Task StoreAsync(List<Copy> burst)
+    /// <param name="burst">The messages.</param>
+    /// <param name="isOneEach">Whether each stream gets only its oldest one.</param>
+    /// <returns>Whether one has found no room among others. A stream tells only of a single message that it never will, so that try follows at once.</returns>
+    private async Task<bool> StoreAsync(List<Copy> burst, bool isOneEach)
     {
         var notes = _sender.Refusals!;
         notes.BeginRun();
@@ -380,7 +383,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         }
 
         await _sender.WhenPublishesCompletedAsync().WaitAsync(PublishBacklog.Timeout, time);
-        var done = burst.ToHashSet();
+        var (done, mustGoAlone) = (burst.ToHashSet(), false);
         foreach (var refused in notes.TakeAll() ?? [])
         {
             messages[refused.Ticket] = null;
@@ -395,7 +398,11 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
                 done.Remove(copy);
                 copy.LacksLeader = refused.Verdict.Reason == PublishRefusal.LeadershipLost;
                 NoteRefusal(refused);
-                if (refused.Verdict.Reason != PublishRefusal.None || refused.Channel!.Capture?.IsMoving == true)
+                if (!isOneEach && RefusedPublish.LacksRoom(refused.Verdict))
+                {
+                    mustGoAlone = true;
+                }
+                else if (refused.Verdict.Reason != PublishRefusal.None || refused.Channel!.Capture?.IsMoving == true)
                 {
                     _resting.Add(refused.Channel!);
                 }
@@ -415,6 +422,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
         }
 
         Remove(done);
+        return mustGoAlone;
     }
 
     private void Judge(Copy copy, RefusedPublish refused)

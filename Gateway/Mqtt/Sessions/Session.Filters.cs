@@ -114,14 +114,14 @@ internal sealed partial class Session
         if (_queue.TryPeek(out var first) && first.Read is { } queued)
         {
             // The queue is filled only when it is empty, so its retained messages are of one subscription.
-            places[queued.Subscription.Record.Filter] = (first.Message.Sequence - 1, queued.FirstUntil);
+            places[queued.Filter] = (first.Message.Sequence - 1, queued.FirstUntil);
         }
 
-        foreach (var (filter, read) in _retainedReads)
+        foreach (var read in _retainedReads.All)
         {
             // A record at a hub has no room for the ends of very many reads. Without its end, a read may repeat a value.
             var until = places.Count < _stores.Sessions.MaxDeliveries ? read.FirstUntil : null;
-            places[filter] = (Math.Min(read.After, places.GetValueOrDefault(filter).After ?? ulong.MaxValue), until);
+            places[read.Filter] = (Math.Min(read.After, places.GetValueOrDefault(read.Filter).After ?? ulong.MaxValue), until);
         }
 
         foreach (var (filter, until) in _expectRetained)

@@ -28,9 +28,9 @@ internal sealed partial class Session
         {
             // The subscription may have got a later value of the topic that still waits. It must get that again, behind this one.
             read.Subscription.RetainedTicks = _stores.Time.GetUtcNow().UtcTicks;
-            if (_index.Find(read.Subscription.Record.Filter) == read.Subscription)
+            if (_index.Find(read.Filter) == read.Subscription && _retainedReads.Find(read.Filter) is null)
             {
-                _retainedReads.TryAdd(read.Subscription.Record.Filter, read);
+                _retainedReads.Set(read);
             }
 
             _resumeCount++;

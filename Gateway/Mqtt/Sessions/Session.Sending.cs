@@ -32,9 +32,7 @@ internal sealed partial class Session : ILogReader
     private readonly Queue<Waiting> _queue = new();
     private readonly Dictionary<ushort, Delivery> _inFlight = [];
     private readonly Queue<Delivery> _resends = new();
-
-    /// <summary>By filter, so that a client which subscribes again and again adds few.</summary>
-    private readonly OrderedDictionary<string, RetainedRead> _retainedReads = new(StringComparer.Ordinal);
+    private readonly RetainedReads _retainedReads = new();
 
     /// <summary>Packet ids whose PUBREL is to be sent.</summary>
     private readonly List<ushort> _releases = [];
@@ -136,7 +134,7 @@ internal sealed partial class Session : ILogReader
             {
                 // The reads of earlier SUBSCRIBEs that have not begun are made for the new subscription.
                 var owedCount = 0;
-                for (var read = _retainedReads.GetValueOrDefault(ofFilter.Key); read is not null && owedCount < MaxOwedReads; read = read.Next)
+                for (var read = _retainedReads.Find(ofFilter.Key); read is not null && owedCount < MaxOwedReads; read = read.Next)
                 {
                     owedCount += read is { After: 0, Subject: null, Until: < ulong.MaxValue } ? 1 : 0;
                 }
@@ -147,7 +145,7 @@ internal sealed partial class Session : ILogReader
                     first = new RetainedRead(subscription, until, logEnd) { After = subscription.Record.RetainedAfter ?? 0, Next = first };
                 }
 
-                _retainedReads[ofFilter.Key] = first!;
+                _retainedReads.Set(first!);
             }
 
             (_resumeCount, _expectRetained) = (_resumeCount + 1, []);
@@ -433,7 +431,7 @@ internal sealed partial class Session : ILogReader
         {
             fill = _queue.Count > 0 ? FindWayOutOfPause()
                 : _resends.TryDequeue(out var delivery) ? () => ReadAgainAsync(delivery)
-                : _retainedReads.Count > 0 && _retainedReads.GetAt(0).Value is var read ? () => ContinueRetainedAsync(read)
+                : _retainedReads.First is { } read ? () => ContinueRetainedAsync(read)
                 : _resumeCount > 0 ? () => Task.FromResult(EndPause())
                 : _pauseCount == 0 && _lateReads is { Count: > 0 } && _lateReads.Dequeue() is var late ? () => Task.FromResult(BeginLateRead(late))
                 : TakeShareTurn() is { } member ? () => ReadShareAsync(member)
@@ -446,8 +444,8 @@ internal sealed partial class Session : ILogReader
 
     /// <summary>Under the lock, while the queue waits for the window. A SUBSCRIBE that needs no window must not keep QoS 0 back.</summary>
     private Func<Task<bool>>? FindWayOutOfPause() => _resumeCount == 0 || _queue.Peek().Read is not null ? null
-        : _retainedReads.Count == 0 ? () => Task.FromResult(EndPause())
-        : _retainedReads.GetAt(0).Value is { MustWait: false } read ? LookAhead(read)
+        : _retainedReads.First is null ? () => Task.FromResult(EndPause())
+        : _retainedReads.First is { MustWait: false } read ? LookAhead(read)
         : null;
 
     private Func<Task<bool>> LookAhead(RetainedRead read) => async () =>
@@ -579,7 +577,7 @@ internal sealed partial class Session : ILogReader
     private void QueueRetained(RetainedRead read, StoredMessage[] messages, ulong? next)
     {
         var record = read.Subscription.Record;
-        if (_retainedReads.GetValueOrDefault(record.Filter) != read)
+        if (_retainedReads.Find(record.Filter) != read)
         {
             // The subscription has ended, or has begun again.
             return;
@@ -606,7 +604,7 @@ internal sealed partial class Session : ILogReader
         }
         else if (read.Next is { } again)
         {
-            _retainedReads[record.Filter] = again;
+            _retainedReads.Set(again);
         }
         else
         {
@@ -828,6 +826,8 @@ internal sealed partial class Session : ILogReader
         public ulong LogEnd { get; set; } = logEnd;
 
         public SessionSubscription Subscription => subscription;
+
+        public string Filter => subscription.Record.Filter;
 
         public ulong After { get; set; }
 

@@ -42,7 +42,7 @@ internal sealed partial class Session
         lock (_gate)
         {
             return Array.Exists(_index.FindCandidates(subject).ToArray(), one => one.Matches(subject)
-                && _retainedReads.GetValueOrDefault(one.Record.Filter) is { } read && value.Sequence > read.After && read.Wants(value));
+                && _retainedReads.Find(one.Record.Filter) is { } read && value.Sequence > read.After && read.Wants(value));
         }
     }
 
