@@ -169,7 +169,9 @@ public sealed class BackupTests : IDisposable
     public void Stream_ComesBackWithEverySettingOfItAndOfItsConsumers()
     {
         var stream = SampleSettings.Of<StreamSettings>() with { Name = "EAST/ORDERS", Channel = "EAST/*ORDERS", Replicas = 3, Move = null, Group = 0 };
-        var consumer = SampleSettings.Of<ConsumerSettings>() with { IsVolatile = false };
+
+        // What an update replaces is a condition of that request, and no setting.
+        var consumer = SampleSettings.Of<ConsumerSettings>() with { IsVolatile = false, Replaces = null };
         var state = new ChannelState
         {
             Name = stream.Channel,
