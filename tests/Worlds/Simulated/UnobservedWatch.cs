@@ -15,6 +15,7 @@ namespace Bayou.Worlds.Simulated;
 internal sealed class UnobservedWatch : IDisposable
 {
     private const string Kept = "A static field or a timer of the runtime refers to it, and hides its failed tasks.";
+    private const int MaxCollections = 3;
 
     /// <summary>A task that fails this shortly before its process ends may have a waiter that never got its turn.</summary>
     private static readonly TimeSpan LastMoment = TimeSpan.FromMilliseconds(100);
@@ -36,8 +37,14 @@ internal sealed class UnobservedWatch : IDisposable
     {
         FixedRuntime.Pool.Clear();
         KestrelAbortTimer.RemoveAll();
-        GC.Collect();
-        GC.WaitForPendingFinalizers();
+
+        // A part of the world that an earlier collection has found keeps all of it until its finalizer has run, which on a busy machine is late.
+        for (var round = 0; round == 0 || (round < MaxCollections && _loop.IsAlive); round++)
+        {
+            GC.Collect();
+            GC.WaitForPendingFinalizers();
+        }
+
         return
         [
             .. _loop.IsAlive ? [new Finding("world: is kept after its end", Kept)] : (Finding[])[],

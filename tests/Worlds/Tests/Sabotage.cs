@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Bayou.Hosting;
 using Bayou.Workloads;
 using Bayou.Workloads.Operators;
@@ -34,6 +35,7 @@ internal static class Sabotage
         Run("keeps", servers: 1, "Health", Breaking(Part.Kept), static (_, _) => Task.CompletedTask);
         Run("last moment", servers: 1, "Health", Breaking(Part.LastMoment), KillWhileItStopsAsync);
         Run("kept world", servers: 1, "Health", Breaking(Part.None), static (world, _) => Task.FromResult(_keptWorld = world));
+        Run("late finalizer", servers: 1, "Health", Breaking(Part.None), KeepUntilTheNextCollectionAsync);
         Run("service", servers: 1, "Health", FailingService, StopAsync);
         Console.WriteLine($"exit codes of run: {RunCommand(Part.None)}, {RunCommand(Part.Forgotten)}");
         Run("removal", servers: 3, "Health", Breaking(Part.None), RemoveAsync);
@@ -91,6 +93,14 @@ internal static class Sabotage
         await Task.WhenAll(world.Main.Servers[0].Machine.KillAsync(), stopping);
     }
 
+    /// <summary>As on a busy machine, where the thread of the finalizers is behind.</summary>
+    private static async Task KeepUntilTheNextCollectionAsync(World world, SiteOperator hands)
+    {
+        LateFinalizer.Drop(world);
+        await world.WaitAsync(0.01);
+        GC.Collect();
+    }
+
     /// <summary>The world is not told of the removal, so to it the server has made that up.</summary>
     private static async Task RemoveAsync(World world, SiteOperator hands)
     {
@@ -143,6 +153,20 @@ internal static class Sabotage
 
         /// <summary>A task that is dropped when the stop begins.</summary>
         LastMoment,
+    }
+
+    private sealed class LateFinalizer(World world)
+    {
+        private readonly int _collections = GC.CollectionCount(GC.MaxGeneration);
+
+        ~LateFinalizer()
+        {
+            SpinWait.SpinUntil(() => GC.CollectionCount(GC.MaxGeneration) > _collections + 1);
+            GC.KeepAlive(world);
+        }
+
+        [MethodImpl(MethodImplOptions.NoInlining)]
+        public static void Drop(World world) => _ = new LateFinalizer(world);
     }
 
     /// <summary>The host logs the exception of such a service as fatal, and stops in good order.</summary>

@@ -25,6 +25,7 @@ public sealed class SabotageTests
                 "keeps: process: leaves FormatException in a task that nothing awaits",
                 "last moment: nothing",
                 "kept world: world: is kept after its end",
+                "late finalizer: nothing",
                 "service: server: logs FormatException The loop is broken",
                 "exit codes of run: 0, 1",
                 "removal: server: ends by itself, It stops for a removal.",
