@@ -21,7 +21,6 @@ internal sealed class BlockSurvey
     private readonly bool _refusesPerSubject;
     private readonly bool _hasRollups;
     private readonly bool _isMirror;
-    private readonly bool _isRemovedByAcks;
     private readonly Dictionary<string, long> _perSubject = new(StringComparer.Ordinal);
     private readonly HashSet<string> _rolledUp = new(StringComparer.Ordinal);
     private bool _isAllRolledUp;
@@ -40,7 +39,6 @@ internal sealed class BlockSurvey
         (_refusesPerSubject, _hasRollups) = (config.Flag("discard_new_per_subject"), config.Flag("allow_rollup_hdrs"));
         (_maxMessages, _maxBytes, _maxPerSubject) = (config.Number("max_msgs"), config.Number("max_bytes"), config.Number("max_msgs_per_subject"));
         (_discardsNew, _loggedTo) = (config.Text("discard") == "new", changes?.LastSequence ?? 0);
-        _isRemovedByAcks = config.Text("retention") is "workqueue" or "interest";
         _isMirror = config.TryGetProperty("mirror", out var mirror) && mirror.ValueKind == JsonValueKind.Object;
         changes?.Deleted.ForEach(deleted.Add);
     }
@@ -73,9 +71,9 @@ internal sealed class BlockSurvey
     /// <summary>
     /// Whether the limits of the whole stream remove messages. With <c>discard: new</c> they do not, even if they were lowered. Messages that only a log has
     /// still take the room of expired and consumed ones; its replay has made sure that they push out no others, except in a mirror. nats-server 2.9
-    /// does remove them, which is not followed where acknowledged jobs that a kill has brought back would push out a waiting one.
+    /// does remove them at its start. That is not followed, since the messages that a kill has brought back would push out those that are wanted.
     /// </summary>
-    private bool DropsOldest => !_discardsNew || (_loggedTo > StoredTo && !_isMirror) || (HasBlockIndexes && !_isRemovedByAcks);
+    private bool DropsOldest => !_discardsNew || (_loggedTo > StoredTo && !_isMirror);
 
     /// <param name="block">The block before the one that was taken last.</param>
     /// <param name="first">Its records before this sequence are deleted.</param>

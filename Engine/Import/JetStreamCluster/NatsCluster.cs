@@ -269,7 +269,10 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
                 where consumer is not null
                 select new Copy<NatsConsumer>(folder.Server, consumer, consumer.Description.Created, OpenLog(folder.Server, assignment))],
             assignment);
-        var best = copies.OrderBy(static copy => (copy.Log?.End ?? default, copy.Files.Progress?.Deliveries ?? 0)).LastOrDefault();
+
+        // Replicas that are equally far can differ: a purge makes the leader of 2.9 pass over messages that stay. A loss is worse than a repeat.
+        var best = copies.OrderBy(static copy => (copy.Log?.End ?? default, copy.Files.Progress?.Deliveries ?? 0))
+            .ThenByDescending(static copy => copy.Files.Progress?.LastSent ?? 0).ThenBy(static copy => copy.Files.Progress?.Pending.Count ?? 0).LastOrDefault();
         var progress = best?.Files.Progress;
         return new NatsConsumer(name, assignment.Description, best?.Log is { } log
             ? Replay(log, () => ConsumerReplay.Apply(progress, log.Read(report), assignment.Description, acknowledged), otherwise: progress)

@@ -1,3 +1,4 @@
+using System.Globalization;
 using Bayou.TestKit;
 using Xunit;
 using static Bayou.TestKit.Nats.ShownStreams;
@@ -81,7 +82,8 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
             }
 
             // A kill of 2.9 leaves the last acknowledged messages in the files. Bayou keeps them, since 2.9 also forgets pending ones in a purge.
-            if (isKilled && Site.IsNats29 && stream.Split('/')[1] is "JOBS" or "WANTED")
+            // So it does with deleted ones. Where they exceed a limit that discards new messages, 2.9 drops the oldest and Bayou none.
+            if (isKilled && Site.IsNats29 && stream.Split('/')[1] is "JOBS" or "WANTED" or "FULL" or "PLAIN")
             {
                 allowed.Add($"{stream} message");
             }
@@ -98,6 +100,13 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
         allowed.AddRange(actual.Except(late).Where(static line => line.Split(' ') is [_, "consumer", _, "gets", "again", ..])
             .Where(line => Site.IsNats29 || Unacknowledged.Any(start => line.StartsWith(start, StringComparison.Ordinal)))
             .Select(static line => string.Join(' ', line.Split(' ')[..7])));
+
+        // In a purge with a filter, the leader of 2.9 also passes over messages that stay. They come if another replica leads after the restart.
+        allowed.AddRange(actual.Except(late).Select(static line => line.Split(' '))
+            .Where(words => Site.IsNats29 && sites.Length > 1 && words is [_, "consumer", var name, "gets", not "again" and var sequence, ..]
+                && !late.Exists(line => line.Split(' ') is [_, "consumer", var other, "gets", not "again" and var earlier, ..]
+                    && other == name && long.Parse(earlier, CultureInfo.InvariantCulture) <= long.Parse(sequence, CultureInfo.InvariantCulture)))
+            .Select(static words => string.Join(' ', words[..6])));
 
         // One replica of nats-server may keep a message pending whose ack is in their log, and delivers it again if it leads after the restart.
         lines = [.. lines.Except(late.Except(actual).Where(line => sites.Length > 1 && line.Split(' ') is [_, "consumer", _, "gets", "again", ..]

@@ -510,6 +510,26 @@ public sealed class NatsClusterTests
         Assert.Equal(KeyValuePair.Create(2UL, 1UL), Assert.Single(progress.Redeliveries));
     }
 
+    /// <summary>In a purge with a filter, the leader of 2.9 passes over messages that stay, or forgets that they are pending. Its followers do not.</summary>
+    [Theory]
+    [InlineData(0, 5)]
+    [InlineData(1, 5)]
+    [InlineData(0, 1)]
+    [InlineData(1, 1)]
+    public void OfConsumersThatAreEquallyFar_ThatWhichOwesMostIsRead(int leader, ulong passedTo)
+    {
+        NatsFiles[] servers = [Server("a", stored: [1]), Server("b", stored: [1])];
+        foreach (var (place, server) in servers.Index())
+        {
+            server.With("obs/c/meta.inf", "{}"u8.ToArray())
+                .With("obs/c/o.dat", [22, 2, .. place == leader ? Numbers(1, passedTo, 1, passedTo, 0, 0) : Numbers(0, 0, 1, 1, 1, 0, 1, 1, 0, 0)]);
+            Log(server, "CG", term: 1, Delivered(1, 1, 1));
+        }
+
+        var progress = Read(servers).Single().Consumers.Single().Progress!;
+        Assert.Equal((1UL, 1UL), (progress.LastSent, Assert.Single(progress.Pending)));
+    }
+
     [Theory]
     [InlineData("limits", false, 1, 2)]
     [InlineData("workqueue", true, 2)]

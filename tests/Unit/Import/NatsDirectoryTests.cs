@@ -52,11 +52,13 @@ public sealed class NatsDirectoryTests
     public void WithoutIndex_StreamThatDiscardsNewMessagesKeepsItsOldOnes(string limit) =>
         Assert.Equal([1, 2, 3], new NatsFiles().WithStream(""","discard":"new" """ + limit).With("msgs/1.blk", BlockOf(1, 1, 2, 3)).ReadSequences());
 
-    /// <summary>nats-server 2.9 was killed before it noted the acks of the newer jobs.</summary>
-    [Fact]
-    public void JobsThatComeBack_PushNoneOutOfAWorkQueueThatDiscardsNewOnes() => Assert.Equal(
+    /// <summary>nats-server 2.9 was killed before it noted the acks or the deletions of the newer messages.</summary>
+    [Theory]
+    [InlineData("workqueue")]
+    [InlineData("limits")]
+    public void MessagesThatComeBack_PushNoneOutOfAStreamThatDiscardsNewOnes(string retention) => Assert.Equal(
         [1, 2, 3],
-        new NatsFiles().WithStream(""","discard":"new","retention":"workqueue","max_msgs":2""").With("msgs/1.blk", BlockOf(1, 1, 2, 3))
+        new NatsFiles().WithStream($$""","discard":"new","retention":"{{retention}}","max_msgs":2""").With("msgs/1.blk", BlockOf(1, 1, 2, 3))
             .With("msgs/1.idx", [22, 1, .. Numbers(1, 0, 1, 0, 1, 0, 0), .. new byte[8]]).ReadSequences());
 
     [Fact]
