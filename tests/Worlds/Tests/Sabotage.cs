@@ -155,6 +155,8 @@ internal static class Sabotage
         LastMoment,
     }
 
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "No event of the world depends on the collections.")]
+    [SuppressMessage("Design", "MA0055", Justification = "The finalizer is the fault.")]
     private sealed class LateFinalizer(World world)
     {
         private readonly int _collections = GC.CollectionCount(GC.MaxGeneration);
