@@ -4,7 +4,6 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
-using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Replication;
 using Google.Protobuf;
@@ -121,7 +120,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
         var offset = 0;
         return batch.Count == 1
             && channel.Stream is { DiscardsNewPerSubject: true, Retention: StreamRetention.Limits, MaxAge.Ticks: <= 0 }
-            && channel.Tail!.Stream is { Timers.NextDue: DueOrder.Never }
+            && channel.Tail!.Stream?.Timers.AwaitsTtl() == false
             && batch.TryReadAt(ref offset, 0, out var only) && (only.Run & RunMark.Continues) == 0;
     }
 

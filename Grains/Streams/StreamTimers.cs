@@ -64,6 +64,9 @@ internal sealed class StreamTimers(StreamTail stream)
 
     public void Add(DueKind kind, ulong sequence, long due) => (kind == DueKind.Expiry ? _expiries : _schedules).Add(sequence, due);
 
+    /// <summary>Whether some message will go by its TTL.</summary>
+    public bool AwaitsTtl() => Settings.AllowsTtl && _expiries.HasHeld(stream.Messages);
+
     /// <summary>Notes the time of a new message.</summary>
     public void OnTaken(long timestamp) => _oldest ??= timestamp;
 

@@ -146,9 +146,7 @@ public sealed class LargeSessionTests
         Assert.Equal("kept", await client.TakeAsync());
     }
 
-    /// <summary>
-    /// The time of a processor stands for work here, since other programs change it little. The cheapest of some rounds is one in which no code is compiled.
-    /// </summary>
+    /// <summary>The time of a processor stands for work here, since other programs change it little. A round in which code is compiled may take more.</summary>
     [Fact, Trait("Stage", "extended")]
     public async Task The_work_until_the_first_message_grows_no_faster_than_the_filters_of_a_packet()
     {
@@ -156,13 +154,14 @@ public sealed class LargeSessionTests
         using var publisher = await ConnectAsync(await server.GetPortAsync());
         await publisher.PublishAsync("other", "retained", retain: true);
         using var process = Process.GetProcessById((await server.GetAsync()).ProcessId);
-        var (few, many) = (await MeasureAsync(4000), double.MaxValue);
-        for (var round = 0; round < 3 && many > 48 * few; round++)
+        await MeasureAsync(4000);
+        var (few, many) = (await MeasureAsync(8000), double.MaxValue);
+        for (var round = 0; round < 3 && many > 24 * few; round++)
         {
             many = await MeasureAsync(64_000);
         }
 
-        Assert.True(many <= 48 * few, $"{many} s for 16 times as many filters as took {few} s");
+        Assert.True(many <= 24 * few, $"{many} s for eight times as many filters as took {few} s");
 
         async Task<double> MeasureAsync(int count)
         {

@@ -36,7 +36,7 @@ public sealed class RefusalTests(SharedServer server)
     }
 
     /// <summary>The stream refuses the messages behind the second one too, for the sake of their order. They must not count as refused for good.</summary>
-    [Theory, InlineData("plain", false), InlineData("queue", true), InlineData("unused TTL", false), InlineData("TTL", true)]
+    [Theory, InlineData("plain", false), InlineData("queue", true), InlineData("unused TTL", false), InlineData("deleted TTL", false), InlineData("TTL", true)]
     public async Task A_second_message_for_a_subject_that_is_written_once_waits_only_if_the_first_can_leave(string kind, bool waits)
     {
         await using var nats = await server.ConnectNatsAsync();
@@ -49,8 +49,14 @@ public sealed class RefusalTests(SharedServer server)
             AllowMsgTTL = kind.EndsWith("TTL", StringComparison.Ordinal),
         });
         using var device = await ConnectAsync(server.Port, Hello.Lasting(5));
-        var headers = kind == "TTL" ? new NatsHeaders { ["Nats-TTL"] = "1h" } : null;
+        var headers = kind is "TTL" or "deleted TTL" ? new NatsHeaders { ["Nats-TTL"] = "1h" } : null;
         (await nats.CreateJetStreamContext().PublishAsync($"{_name}.a", "first", headers: headers)).EnsureSuccess();
+        if (kind == "deleted TTL")
+        {
+            await stream.DeleteMessageAsync(new() { Seq = 1 });
+            await device.PublishAsync($"{_name}/a", "first");
+        }
+
         foreach (var (place, topic) in "abc".Index())
         {
             await device.SendAsync(device.EncodePublish($"{_name}/{topic}", "later", qos: 1, place + 1));
