@@ -272,7 +272,8 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
 
         // Replicas that are equally far can differ: a purge makes the leader of 2.9 pass over messages that stay. A loss is worse than a repeat.
         var best = copies.OrderBy(static copy => (copy.Log?.End ?? default, copy.Files.Progress?.Deliveries ?? 0))
-            .ThenByDescending(static copy => copy.Files.Progress?.LastSent ?? 0).ThenBy(static copy => copy.Files.Progress?.Pending.Count ?? 0).LastOrDefault();
+            .ThenByDescending(static copy => copy.Files.Progress?.LastSent ?? ulong.MaxValue)
+            .ThenBy(static copy => copy.Files.Progress?.Pending.Count ?? 0).LastOrDefault();
         var progress = best?.Files.Progress;
         return new NatsConsumer(name, assignment.Description, best?.Log is { } log
             ? Replay(log, () => ConsumerReplay.Apply(progress, log.Read(report), assignment.Description, acknowledged), otherwise: progress)

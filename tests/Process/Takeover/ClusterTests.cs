@@ -177,6 +177,7 @@ public sealed class ClusterTests : IAsyncDisposable
         using var comparison = new Comparison(Sites, isKilled, seed, await new Observation(client, "$G").OfStreamsAsync())
         {
             Unacknowledged = [.. history.UnacknowledgedIn("$G")],
+            LastDelivered = history.LastDelivered,
         };
         await comparison.StopAsync(nats);
 

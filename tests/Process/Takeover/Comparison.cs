@@ -17,6 +17,9 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
     /// <summary>See <see cref="RandomHistory.UnacknowledgedIn"/>.</summary>
     public required IReadOnlyList<string> Unacknowledged { get; init; }
 
+    /// <summary>See <see cref="RandomHistory.LastDelivered"/>. Only a cluster needs it.</summary>
+    public IReadOnlyDictionary<string, long> LastDelivered { get; init; } = new Dictionary<string, long>();
+
     /// <summary>The folder that gets the files of nats-server with what it has shown, for <see cref="RecordedStoreTests"/>.</summary>
     private static string? Recordings => Environment.GetEnvironmentVariable("BAYOU_RECORD_STORES") is { Length: > 0 } folder ? folder : null;
 
@@ -68,6 +71,9 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
 
     private static bool IsOfStreamItself(string line) => line.Split(' ')[1] is not ("consumer" or "goes");
 
+    private static long? SequenceOf(string line) =>
+        line.Split(' ') is [_, "message", var sequence, ..] ? long.Parse(sequence, CultureInfo.InvariantCulture) : null;
+
     /// <summary>Expects exactly the lines after the restart, unless they are in doubt and Bayou has others.</summary>
     private List<string> Expect(string stream, List<string> early, List<string> late, List<string> actual)
     {
@@ -82,10 +88,16 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
             }
 
             // A kill of 2.9 leaves the last acknowledged messages in the files. Bayou keeps them, since 2.9 also forgets pending ones in a purge.
-            // So it does with deleted ones. Where they exceed a limit that discards new messages, 2.9 drops the oldest and Bayou none.
-            if (isKilled && Site.IsNats29 && stream.Split('/')[1] is "JOBS" or "WANTED" or "FULL" or "PLAIN")
+            if (isKilled && Site.IsNats29 && stream.Split('/')[1] is "JOBS" or "WANTED")
             {
                 allowed.Add($"{stream} message");
+            }
+
+            // It also leaves deleted ones. Where they exceed a limit that discards new messages, 2.9 drops the oldest and Bayou none.
+            if (isKilled && Site.IsNats29 && stream.Split('/')[1] is "FULL" or "PLAIN" && late.Min(SequenceOf) is { } first)
+            {
+                allowed.AddRange(actual.Where(line => SequenceOf(line) < first));
+                allowed.AddRange(actual.Exists(line => SequenceOf(line) < first) ? [$"{stream} consumer"] : []);
             }
 
             // After a purge, 2.9 may also count fewer messages than it has.
@@ -102,10 +114,10 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
             .Select(static line => string.Join(' ', line.Split(' ')[..7])));
 
         // In a purge with a filter, the leader of 2.9 also passes over messages that stay. They come if another replica leads after the restart.
+        var mayPassOver = Site.IsNats29 && sites.Length > 1 && stream.Split('/')[1] is "JOBS" or "FULL" or "PLAIN";
         allowed.AddRange(actual.Except(late).Select(static line => line.Split(' '))
-            .Where(words => Site.IsNats29 && sites.Length > 1 && words is [_, "consumer", var name, "gets", not "again" and var sequence, ..]
-                && !late.Exists(line => line.Split(' ') is [_, "consumer", var other, "gets", not "again" and var earlier, ..]
-                    && other == name && long.Parse(earlier, CultureInfo.InvariantCulture) <= long.Parse(sequence, CultureInfo.InvariantCulture)))
+            .Where(words => mayPassOver && words is [_, "consumer", var name, "gets", not "again" and var sequence, ..]
+                && long.Parse(sequence, CultureInfo.InvariantCulture) > LastDelivered.GetValueOrDefault(name))
             .Select(static words => string.Join(' ', words[..6])));
 
         // One replica of nats-server may keep a message pending whose ack is in their log, and delivers it again if it leads after the restart.

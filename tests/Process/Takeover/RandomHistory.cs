@@ -52,6 +52,9 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
     private readonly Dictionary<string, long> _revisions = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, NatsMessage> _unacknowledged = new(StringComparer.Ordinal);
 
+    /// <summary>The highest sequence that each consumer has got, by its name.</summary>
+    public Dictionary<string, long> LastDelivered { get; } = new(StringComparer.Ordinal);
+
     public static int StreamCount => Streams.Length;
 
     /// <summary>The subjects of the requests for the state of each stream and consumer.</summary>
@@ -125,6 +128,7 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
         await PutAsync(client, "CREATE", "AGAIN");
         await client.AskJetStreamAsync("CONSUMER.DELETE.PLAIN.some");
         await client.CreateConsumerAsync("PLAIN", "some", Explicit + ""","filter_subject":"PLAIN.2" """);
+        LastDelivered.Remove("some");
         _unacknowledged.Keys.Where(static key => key.StartsWith("some ", StringComparison.Ordinal)).ToList().ForEach(key => _unacknowledged.Remove(key));
     }
 
@@ -163,6 +167,7 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
     {
         var (stream, name, _, _) = Consumers[_random.Next(Consumers.Length)];
         var deliveries = await client.PullAsync(stream, name, _random.Next(1, 6));
+        LastDelivered[name] = deliveries.Select(Observation.SequenceOf).Append(LastDelivered.GetValueOrDefault(name)).Max();
         foreach (var delivery in name == "careless" ? [] : deliveries)
         {
             // At its start nats-server 2.9 purges an interest stream up to the ack floor of a consumer that it picks by chance, unless all floors are 0.

@@ -530,6 +530,18 @@ public sealed class NatsClusterTests
         Assert.Equal((1UL, 1UL), (progress.LastSent, Assert.Single(progress.Pending)));
     }
 
+    /// <summary>A consumer of new messages that has no position begins at the end of its stream.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void OfConsumersWithoutDeliveries_OneThatHasAPositionIsRead(int positioned)
+    {
+        NatsFiles[] servers = [Server("a", stored: [1, 2]), Server("b", stored: [1, 2])];
+        Array.ForEach(servers, static server => Log(server.With("obs/c/meta.inf", "{}"u8.ToArray()), "CG", term: 1, [(byte)Operation.AddRequest]));
+        servers[positioned].With("obs/c/o.dat", [22, 2, .. Numbers(0, 1, 0, 1, 0, 0)]);
+        Assert.Equal(1UL, Read(servers).Single().Consumers.Single().Progress?.LastSent);
+    }
+
     [Theory]
     [InlineData("limits", false, 1, 2)]
     [InlineData("workqueue", true, 2)]
