@@ -51,6 +51,9 @@ internal static class SiloContainer
         builder.Services.Replace(ServiceDescriptor.Singleton(server.GetRequiredService<ILoggerFactory>()));
         builder.Services.AddKeyedSingleton(KeyedService.AnyKey, server.GetRequiredKeyedService<TimeProvider>(nameof(SteadyTime)));
         builder.Services.AddGrainServices(server);
+
+        // The server's own stop has a limit, and passes it on. A second one here would run by the system's clock.
+        builder.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = Timeout.InfiniteTimeSpan);
         if (ServerFeature.FindGrainHosting(features) is { } hosting)
         {
             hosting.UseSilo(builder, ConfigureSilo);

@@ -36,6 +36,7 @@ internal static class Sabotage
         Run("last moment", servers: 1, "Health", Breaking(Part.LastMoment), KillWhileItStopsAsync);
         Run("kept world", servers: 1, "Health", Breaking(Part.None), static (world, _) => Task.FromResult(_keptWorld = world));
         Run("late finalizer", servers: 1, "Health", Breaking(Part.None), KeepUntilTheNextCollectionAsync);
+        Run("killed while its silo stops", servers: 1, "Health", SlowSilo, KillWhileItsSiloStopsAsync);
         Run("service", servers: 1, "Health", FailingService, StopAsync);
         Console.WriteLine($"exit codes of run: {RunCommand(Part.None)}, {RunCommand(Part.Forgotten)}");
         Run("removal", servers: 3, "Health", Breaking(Part.None), RemoveAsync);
@@ -93,6 +94,13 @@ internal static class Sabotage
         await Task.WhenAll(world.Main.Servers[0].Machine.KillAsync(), stopping);
     }
 
+    private static async Task KillWhileItsSiloStopsAsync(World world, SiteOperator hands)
+    {
+        var stopping = StopAsync(world, hands);
+        await world.WaitAsync(3);
+        await Task.WhenAll(world.Main.Servers[0].Machine.KillAsync(), stopping);
+    }
+
     /// <summary>As on a busy machine, where the thread of the finalizers is behind.</summary>
     private static async Task KeepUntilTheNextCollectionAsync(World world, SiteOperator hands)
     {
@@ -128,6 +136,9 @@ internal static class Sabotage
 
     private static ServerFeature FailingService(string server) =>
         new(Verb, static (builder, _) => builder.Services.AddHostedService(static _ => new BrokenLoop()), static (_, _) => { });
+
+    private static ServerFeature SlowSilo(string server) =>
+        new(Verb, AddToSilo: static (silo, _, _) => silo.Services.AddHostedService(static _ => new EndlessLoop()));
 
     private static Func<string, ServerFeature> Refusing(Func<string, string, bool> isRefused) => name => new ServerFeature(
         Verb,
@@ -179,6 +190,12 @@ internal static class Sabotage
             await new TaskCompletionSource().Task.WaitAsync(stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw new FormatException("The loop is broken");
         }
+    }
+
+    /// <summary>Its stop lasts for as long as the host allows.</summary>
+    private sealed class EndlessLoop : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => new TaskCompletionSource().Task;
     }
 
     private sealed class BrokenService(Part broken, IHostApplicationLifetime lifetime) : IHostedService, IDisposable

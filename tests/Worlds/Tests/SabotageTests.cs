@@ -26,6 +26,7 @@ public sealed class SabotageTests
                 "last moment: nothing",
                 "kept world: world: is kept after its end",
                 "late finalizer: nothing",
+                "killed while its silo stops: nothing",
                 "service: server: logs FormatException The loop is broken",
                 "exit codes of run: 0, 1",
                 "removal: server: ends by itself, It stops for a removal.",
