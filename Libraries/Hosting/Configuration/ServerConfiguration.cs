@@ -100,7 +100,7 @@ internal static class ServerConfiguration
         }
 
         var (directory, formerDirectory) = FindDirectories(options, report);
-        options = SettleKey(Settle(options, directory), environment);
+        options = SettleKey(Settle(options, directory), environment, report);
         if (environment.Variables.GetValueOrDefault(PostgresVariable) is { Length: > 0 } postgres)
         {
             options = options with { Postgres = postgres, Sql = options.Sql with { Source = postgres } };
@@ -355,7 +355,7 @@ internal static class ServerConfiguration
     /// <summary>
     /// Chooses the one encryption key for streams and channels. If encryption is on, the key in the environment wins, since process lists do not show it.
     /// </summary>
-    private static ServerOptions SettleKey(ServerOptions options, ConfigurationEnvironment environment)
+    private static ServerOptions SettleKey(ServerOptions options, ConfigurationEnvironment environment, ConfigReport report)
     {
         var streaming = options.Streaming;
         if (streaming.EncryptionKey.Length == 0 && options.Gateway.JetStream is { IsEnabled: true, EncryptionKey.Length: > 0 } jetStream)
@@ -369,6 +369,12 @@ internal static class ServerConfiguration
 
         if ((streaming.Encrypt || streaming.EncryptionKey.Length > 0) && environment.Variables.GetValueOrDefault(KeyVariable) is { Length: > 0 } key)
         {
+            if (streaming.EncryptionKey.Length > 0 && !string.Equals(streaming.EncryptionKey, key, StringComparison.Ordinal))
+            {
+                report.AddWarning(
+                    Language.SourceLocation.None, $"the configured encryption key is not used, because {KeyVariable} in the environment has another");
+            }
+
             streaming = streaming with { EncryptionKey = key };
         }
 

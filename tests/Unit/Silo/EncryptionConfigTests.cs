@@ -28,6 +28,19 @@ public sealed class EncryptionConfigTests
     }
 
     [Theory]
+    [InlineData("jetstream { key: mine }", true)]
+    [InlineData("streaming { encryption_key: mine }", true)]
+    [InlineData("jetstream { key: $NATS_STREAMING_ENCRYPTION_KEY }", false)]
+    [InlineData("streaming { encrypt: true }", false)]
+    public void KeyInTheEnvironment_ThatReplacesAnother_IsAWarning(string text, bool isExpected)
+    {
+        var environment = With((ConfFile, text)).AndVariables(("NATS_STREAMING_ENCRYPTION_KEY", "exported"));
+        var warnings = ServerConfiguration.Load(["-c", ConfFile], environment).Warnings;
+        Assert.Equal(isExpected ? 1 : 0, warnings.Count(static warning => warning.Contains("NATS_STREAMING_ENCRYPTION_KEY", StringComparison.Ordinal)));
+        Assert.All(warnings, static warning => Assert.DoesNotMatch("mine|exported", warning));
+    }
+
+    [Theory]
     [InlineData("AES", CipherKind.Aes)]
     [InlineData("aes", CipherKind.Aes)]
     [InlineData("CHACHA", CipherKind.ChaCha)]
