@@ -14,6 +14,7 @@ namespace Bayou.Gateway.Pages.Administration;
 internal sealed class ServerTroubles(IServiceProvider services) : IServerTroubles, IGatewayTroubles
 {
     private const int MaxJobs = 10;
+    private const string CopyAdvice = "if this stream is full, raise its limits; if the origin does not answer, check its servers and the way to them";
 
     public ServerTrouble[] List()
     {
@@ -52,10 +53,10 @@ internal sealed class ServerTroubles(IServiceProvider services) : IServerTrouble
         var stream = key.Name != JobKey.All ? job.Key.Stream : job.Key.Kind == JobKind.ChannelMigration ? "all channels" : $"account {key.Account}";
         var (subject, advice) = job.Key.Kind switch
         {
-            JobKind.Mirror => ($"the mirror {stream}", "create its origin if that is missing; else check that it can be reached, and that the mirror has room"),
+            JobKind.Mirror => ($"the mirror {stream}", $"{CopyAdvice}; if it is missing, create it"),
             JobKind.Source => (
                 job.Peer is null ? $"a source of {stream}" : $"the source {job.Peer} of {stream}",
-                "create a missing origin, or correct its name under \"sources\" in the settings; else check the way to it, and that the stream has room"),
+                $"{CopyAdvice}; if it is missing, create it, or correct its name under \"sources\" in the settings"),
             JobKind.Move => ($"the move of {stream}", "check that the other cluster can be reached and has room"),
             JobKind.StreamMigration or JobKind.ChannelMigration => ($"the live migration of {stream}", "check the old server, and see \"bayou mirror status\""),
             JobKind.Outbox => (

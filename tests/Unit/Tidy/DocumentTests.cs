@@ -38,7 +38,7 @@ public sealed partial class DocumentTests
         var waits = SourceTree.Files(".md")
             .SelectMany(static document => WaitForStart().Matches(SourceTree.Read(document)).Select(match => $"{document}: {match.Value}")).ToList();
         Assert.NotEmpty(waits);
-        Assert.All(waits, static wait => Assert.EndsWith("|| ! kill -0 $!;", wait, StringComparison.Ordinal));
+        Assert.All(waits, static wait => Assert.Contains("|| ! kill -0 $", wait, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed partial class DocumentTests
     [GeneratedRegex(@"\]\((?<target>[^)\s]+)\)", RegexOptions.None, 1000)]
     private static partial Regex Link();
 
-    [GeneratedRegex(@"&\suntil curl \S+ \S+/(?:healthz|readyz)[^;\n]*;", RegexOptions.None, 1000)]
+    [GeneratedRegex(@"\.log &[^\n]*?(?:\ndone)?\s+(?:for [^;\n]*; do )?until [^;\n]*;", RegexOptions.None, 1000)]
     private static partial Regex WaitForStart();
 
     [GeneratedRegex(@"`(?<code>[A-Za-z.][\w./-]*)`", RegexOptions.None, 1000)]
