@@ -112,16 +112,15 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     };
 
     /// <summary>
-    /// Whether a device's message would wait for ever if its subject is full, since nothing leaves the stream by itself. Only the first of a run counts: the
-    /// others may be refused for an earlier one.
+    /// Whether a device's message would wait for ever, since its subject is full and nothing leaves it by itself. Only the first of a run counts: the others
+    /// may be refused for an earlier one.
     /// </summary>
     public bool NeverGetsSubject(in RecordBatch batch)
     {
         var offset = 0;
-        return batch.Count == 1
-            && channel.Stream is { DiscardsNewPerSubject: true, Retention: StreamRetention.Limits, MaxAge.Ticks: <= 0 }
-            && channel.Tail!.Stream?.Timers.AwaitsTtl() == false
-            && batch.TryReadAt(ref offset, 0, out var only) && (only.Run & RunMark.Continues) == 0;
+        return batch.Count == 1 && channel.Tail!.Stream is { Settings: { DiscardsNewPerSubject: true, Retention: StreamRetention.Limits } } stream
+            && batch.TryReadAt(ref offset, 0, out var only) && (only.Run & RunMark.Continues) == 0
+            && stream.SubjectOf(only) is var subject && stream.IsFull(subject) && !stream.Timers.MayExpire(subject);
     }
 
     /// <summary>

@@ -212,8 +212,7 @@ internal sealed partial class StreamTail
         }
 
         var replaced = 0u;
-        var isSubjectFull = Settings.MaxMessagesPerSubject > 0 && _subjects.CountOf(subject) >= Settings.MaxMessagesPerSubject
-            && _subjects.TryFindOldest(subject, out _, out replaced);
+        var isSubjectFull = IsFull(subject) && _subjects.TryFindOldest(subject, out _, out replaced);
         return isSubjectFull && Settings.DiscardsNewPerSubject && !IsRollup(record) ? new(place, PublishRefusal.TooManyOfSubject)
             : !isSubjectFull && Settings.MaxMessages > 0 && count >= (ulong)Settings.MaxMessages ? new(place, PublishRefusal.TooManyMessages)
             : Settings.MaxBytes > 0 && size + bytes > (ulong)Settings.MaxBytes && bytes > replaced ? new(place, PublishRefusal.TooManyBytes)

@@ -93,6 +93,8 @@ internal sealed partial class StreamTail
 
     public ReadOnlySpan<byte> SubjectOf(in Record record) => _messageSubjects.Of(record);
 
+    public bool IsFull(ReadOnlySpan<byte> subject) => Settings.MaxMessagesPerSubject > 0 && _subjects.CountOf(subject) >= Settings.MaxMessagesPerSubject;
+
     /// <summary>
     /// Ends the search for messages that are no longer needed: they stay for as long as the limits allow, or the next leader restarts the search.
     /// </summary>

@@ -19,6 +19,9 @@ internal sealed class StreamTimers(StreamTail stream)
     /// <summary>Most messages of each kind that are looked at in one turn, before other work gets to run.</summary>
     private const int MaxPerTurn = 10_000;
 
+    /// <summary>Most messages that <see cref="MayExpire"/> reads, since a publisher can cause that with each message.</summary>
+    private const int MaxPerSubject = 100;
+
     private const int TargetBatchBytes = 256 * 1024;
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
@@ -64,8 +67,35 @@ internal sealed class StreamTimers(StreamTail stream)
 
     public void Add(DueKind kind, ulong sequence, long due) => (kind == DueKind.Expiry ? _expiries : _schedules).Add(sequence, due);
 
-    /// <summary>Whether some message will go by its TTL.</summary>
-    public bool AwaitsTtl() => Settings.AllowsTtl && _expiries.HasHeld(stream.Messages);
+    /// <summary>Whether a message of a subject will go by its age or its TTL. True in doubt.</summary>
+    public bool MayExpire(ReadOnlySpan<byte> subject)
+    {
+        var hasAge = Settings.MaxAge > TimeSpan.Zero;
+        if (!Settings.AllowsTtl || (!hasAge && _expiries.Count == 0))
+        {
+            return hasAge;
+        }
+
+        try
+        {
+            var (filter, sequence) = (new SubjectFilter(subject.ToArray()), 0ul);
+            for (var looks = 0; stream.Subjects.TryFindNext(filter, sequence, out sequence); looks++)
+            {
+                if (looks == MaxPerSubject || !stream.Messages.TryRead(sequence, out var message)
+                    || (MessageTtl.Of(message.Headers) is { } life ? life != MessageTtl.Never : hasAge))
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
+        catch (UnreadableException)
+        {
+            // A damaged log is being repaired, and an unreachable store comes back.
+            return true;
+        }
+    }
 
     /// <summary>Notes the time of a new message.</summary>
     public void OnTaken(long timestamp) => _oldest ??= timestamp;

@@ -37,6 +37,7 @@ public sealed class RefusalTests(SharedServer server)
 
     /// <summary>The stream refuses the messages behind the second one too, for the sake of their order. They must not count as refused for good.</summary>
     [Theory, InlineData("plain", false), InlineData("queue", true), InlineData("unused TTL", false), InlineData("deleted TTL", false), InlineData("TTL", true)]
+    [InlineData("another's TTL", false), InlineData("age", true), InlineData("age, unused TTL", true), InlineData("age, endless TTL", false)]
     public async Task A_second_message_for_a_subject_that_is_written_once_waits_only_if_the_first_can_leave(string kind, bool waits)
     {
         await using var nats = await server.ConnectNatsAsync();
@@ -47,13 +48,19 @@ public sealed class RefusalTests(SharedServer server)
             MaxMsgsPerSubject = 1,
             Retention = kind == "queue" ? StreamConfigRetention.Workqueue : StreamConfigRetention.Limits,
             AllowMsgTTL = kind.EndsWith("TTL", StringComparison.Ordinal),
+            MaxAge = TimeSpan.FromHours(kind.StartsWith("age", StringComparison.Ordinal) ? 1 : 0),
         });
         using var device = await ConnectAsync(server.Port, Hello.Lasting(5));
-        var headers = kind is "TTL" or "deleted TTL" ? new NatsHeaders { ["Nats-TTL"] = "1h" } : null;
-        (await nats.CreateJetStreamContext().PublishAsync($"{_name}.a", "first", headers: headers)).EnsureSuccess();
+        var ttl = kind is "TTL" or "deleted TTL" or "another's TTL" ? "1h" : kind == "age, endless TTL" ? "never" : null;
+        var headers = ttl is null ? null : new NatsHeaders { ["Nats-TTL"] = ttl };
+        (await nats.CreateJetStreamContext().PublishAsync($"{_name}.{(kind == "another's TTL" ? "z" : "a")}", "first", headers: headers)).EnsureSuccess();
         if (kind == "deleted TTL")
         {
             await stream.DeleteMessageAsync(new() { Seq = 1 });
+        }
+
+        if (kind is "deleted TTL" or "another's TTL")
+        {
             await device.PublishAsync($"{_name}/a", "first");
         }
 
@@ -71,7 +78,7 @@ public sealed class RefusalTests(SharedServer server)
         Assert.Equal(
             (waits ? 0 : 0x83, 0, 0), (await device.ExpectAckAsync(PubAck, 1), await device.ExpectAckAsync(PubAck, 2), await device.ExpectAckAsync(PubAck, 3)));
         await stream.RefreshAsync();
-        Assert.Equal(3, stream.Info.State.Messages);
+        Assert.Equal(kind == "another's TTL" ? 4 : 3, stream.Info.State.Messages);
     }
 
     /// <summary>The pause before a further try is half a minute here, and a few of them are more than the test waits.</summary>
