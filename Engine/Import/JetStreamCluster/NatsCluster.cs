@@ -271,9 +271,11 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
             assignment);
 
         // Replicas that are equally far can differ: a purge makes the leader of 2.9 pass over messages that stay. A loss is worse than a repeat.
+        // Without a position the consumer begins where its settings say, which for some is the present end of the stream.
+        var start = assignment.Description.Config.Text("deliver_policy") is "new" or "last" or "last_per_subject" ? ulong.MaxValue : 0;
         var best = copies.OrderBy(static copy => (copy.Log?.End ?? default, copy.Files.Progress?.Deliveries ?? 0))
-            .ThenByDescending(static copy => copy.Files.Progress?.LastSent ?? ulong.MaxValue)
-            .ThenBy(static copy => copy.Files.Progress?.Pending.Count ?? 0).LastOrDefault();
+            .ThenByDescending(copy => copy.Files.Progress?.LastSent ?? start)
+            .ThenBy(static copy => copy.Files.Progress?.Pending.Count ?? -1).LastOrDefault();
         var progress = best?.Files.Progress;
         return new NatsConsumer(name, assignment.Description, best?.Log is { } log
             ? Replay(log, () => ConsumerReplay.Apply(progress, log.Read(report), assignment.Description, acknowledged), otherwise: progress)

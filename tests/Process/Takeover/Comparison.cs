@@ -74,6 +74,13 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
     private static long? SequenceOf(string line) =>
         line.Split(' ') is [_, "message", var sequence, ..] ? long.Parse(sequence, CultureInfo.InvariantCulture) : null;
 
+    private static (string Consumer, long Sequence)? FirstDeliveryOf(string line) =>
+        line.Split(' ') is [_, "consumer", var name, "gets", not "again" and var sequence, ..]
+            ? (name, long.Parse(sequence, CultureInfo.InvariantCulture))
+            : null;
+
+    private static string WithoutTime(string firstDelivery) => string.Join(' ', firstDelivery.Split(' ')[..6]);
+
     /// <summary>Expects exactly the lines after the restart, unless they are in doubt and Bayou has others.</summary>
     private List<string> Expect(string stream, List<string> early, List<string> late, List<string> actual)
     {
@@ -97,7 +104,7 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
             if (isKilled && Site.IsNats29 && stream.Split('/')[1] is "FULL" or "PLAIN" && late.Min(SequenceOf) is { } first)
             {
                 allowed.AddRange(actual.Where(line => SequenceOf(line) < first));
-                allowed.AddRange(actual.Exists(line => SequenceOf(line) < first) ? [$"{stream} consumer"] : []);
+                allowed.AddRange(actual.Where(line => FirstDeliveryOf(line)?.Sequence < first).Select(WithoutTime));
             }
 
             // After a purge, 2.9 may also count fewer messages than it has.
@@ -115,10 +122,10 @@ internal sealed class Comparison(Site[] sites, bool isKilled, int seed, List<str
 
         // In a purge with a filter, the leader of 2.9 also passes over messages that stay. They come if another replica leads after the restart.
         var mayPassOver = Site.IsNats29 && sites.Length > 1 && stream.Split('/')[1] is "JOBS" or "FULL" or "PLAIN";
-        allowed.AddRange(actual.Except(late).Select(static line => line.Split(' '))
-            .Where(words => mayPassOver && words is [_, "consumer", var name, "gets", not "again" and var sequence, ..]
-                && long.Parse(sequence, CultureInfo.InvariantCulture) > LastDelivered.GetValueOrDefault(name))
-            .Select(static words => string.Join(' ', words[..6])));
+        allowed.AddRange(actual.Except(late)
+            .Where(line => mayPassOver && FirstDeliveryOf(line) is var (name, sequence) && sequence > LastDelivered.GetValueOrDefault(name)
+                && !late.Exists(other => FirstDeliveryOf(other) is { } earlier && earlier.Consumer == name && earlier.Sequence <= sequence))
+            .Select(WithoutTime));
 
         // One replica of nats-server may keep a message pending whose ack is in their log, and delivers it again if it leads after the restart.
         lines = [.. lines.Except(late.Except(actual).Where(line => sites.Length > 1 && line.Split(' ') is [_, "consumer", _, "gets", "again", ..]

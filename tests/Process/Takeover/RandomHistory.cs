@@ -166,8 +166,7 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
     private async Task ConsumeAsync(NatsConnection client)
     {
         var (stream, name, _, _) = Consumers[_random.Next(Consumers.Length)];
-        var deliveries = await client.PullAsync(stream, name, _random.Next(1, 6));
-        LastDelivered[name] = deliveries.Select(Observation.SequenceOf).Append(LastDelivered.GetValueOrDefault(name)).Max();
+        var deliveries = await PullAsync(_random.Next(1, 6));
         foreach (var delivery in name == "careless" ? [] : deliveries)
         {
             // At its start nats-server 2.9 purges an interest stream up to the ack floor of a consumer that it picks by chance, unless all floors are 0.
@@ -187,8 +186,15 @@ internal sealed class RandomHistory(int seed, bool isEncrypted, int replicas = 1
             if (choice < 7)
             {
                 await client.AnswerAsync(delivery, "-NAK");
-                (await client.PullAsync(stream, name, 1)).ForEach(again => _unacknowledged[KeyOf(name, again)] = again);
+                (await PullAsync(1)).ForEach(again => _unacknowledged[KeyOf(name, again)] = again);
             }
+        }
+
+        async Task<List<NatsMessage>> PullAsync(int count)
+        {
+            var pulled = await client.PullAsync(stream, name, count);
+            LastDelivered[name] = pulled.Select(Observation.SequenceOf).Append(LastDelivered.GetValueOrDefault(name)).Max();
+            return pulled;
         }
     }
 

@@ -530,16 +530,27 @@ public sealed class NatsClusterTests
         Assert.Equal((1UL, 1UL), (progress.LastSent, Assert.Single(progress.Pending)));
     }
 
-    /// <summary>A consumer of new messages that has no position begins at the end of its stream.</summary>
+    /// <summary>Without a position a consumer begins where its settings say. For some that is the end of the stream, which has moved on.</summary>
     [Theory]
-    [InlineData(0)]
-    [InlineData(1)]
-    public void OfConsumersWithoutDeliveries_OneThatHasAPositionIsRead(int positioned)
+    [InlineData(0, "new", 1UL)]
+    [InlineData(1, "new", 1UL)]
+    [InlineData(0, "last", 1UL)]
+    [InlineData(0, "last_per_subject", 1UL)]
+    [InlineData(0, "all", null)]
+    [InlineData(1, "all", null)]
+    [InlineData(0, "by_start_sequence", null)]
+    public void OfConsumersWithoutDeliveries_ThatWhichBeginsEarliestIsRead(int positioned, string start, ulong? lastSent)
     {
         NatsFiles[] servers = [Server("a", stored: [1, 2]), Server("b", stored: [1, 2])];
-        Array.ForEach(servers, static server => Log(server.With("obs/c/meta.inf", "{}"u8.ToArray()), "CG", term: 1, [(byte)Operation.AddRequest]));
+        var consumer = Assigned.Replace("SG", "CG") + $$""" "name":"c","stream":"S","consumer":{"deliver_policy":"{{start}}"} }""";
+        foreach (var server in servers)
+        {
+            Log(server.With("obs/c/meta.inf", "{}"u8.ToArray()), "_meta_", term: 1, AssignStream, Entry(Operation.AssignConsumer, consumer));
+            Log(server, "CG", term: 1, [(byte)Operation.AddRequest]);
+        }
+
         servers[positioned].With("obs/c/o.dat", [22, 2, .. Numbers(0, 1, 0, 1, 0, 0)]);
-        Assert.Equal(1UL, Read(servers).Single().Consumers.Single().Progress?.LastSent);
+        Assert.Equal(lastSent, Read(servers).Single().Consumers.Single().Progress?.LastSent);
     }
 
     [Theory]
