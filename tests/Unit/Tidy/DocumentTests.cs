@@ -78,7 +78,7 @@ public sealed partial class DocumentTests
     [GeneratedRegex(@"\]\((?<target>[^)\s]+)\)", RegexOptions.None, 1000)]
     private static partial Regex Link();
 
-    [GeneratedRegex(@"\.log &[^\n]*?(?:\ndone)?\s+(?:for [^;\n]*; do )?until [^;\n]*;", RegexOptions.None, 1000)]
+    [GeneratedRegex(@"(?<!sub [^\n]*) &(?: \w+=\$!| done|\ndone)?\s+(?:for [^;\n]*; do )?until [^;\n]*;", RegexOptions.None, 1000)]
     private static partial Regex WaitForStart();
 
     [GeneratedRegex(@"`(?<code>[A-Za-z.][\w./-]*)`", RegexOptions.None, 1000)]
