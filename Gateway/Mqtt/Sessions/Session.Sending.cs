@@ -230,7 +230,7 @@ internal sealed partial class Session : ILogReader
         {
             while (!Volatile.Read(ref _isEnded))
             {
-                if (!await TrySendQueuedAsync(batch) && !await TryFillQueueAsync().WaitAsync(_stopping.Token))
+                if (!await TrySendQueuedAsync(batch) && !await UntilStoppedAsync(TryFillQueueAsync()))
                 {
                     ForgetPassedMoves();
                     await _wake.WaitAsync();
@@ -244,6 +244,20 @@ internal sealed partial class Session : ILogReader
         catch (Exception exception)
         {
             _fail(exception);
+        }
+    }
+
+    /// <summary>A call to the store that fails after the stop has no connection left to end.</summary>
+    private async ValueTask<bool> UntilStoppedAsync(Task<bool> call)
+    {
+        try
+        {
+            return await call.WaitAsync(_stopping.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            call.Ignore();
+            throw;
         }
     }
 
@@ -295,7 +309,7 @@ internal sealed partial class Session : ILogReader
         if (IsPersistent && (releases.Length > 0 || batch.Exists(MustComeOnce)))
         {
             // After a crash, a message must come again under the same packet id, and one that was released must not come again at all.
-            await SaveAsync().WaitAsync(_stopping.Token);
+            await UntilStoppedAsync(_save.CallAsync());
         }
 
         var isFlushOwed = false;
