@@ -67,6 +67,8 @@ public sealed class Destination
 
     public bool IsFinished(Message message) => _claims.GetValueOrDefault(message) is { FinishedAt: not null };
 
+    public bool IsDoneInBackup(Message message) => _claims.GetValueOrDefault(message) is { IsDoneInBackup: true };
+
     /// <summary>Judges an arrival; returns its message, or null if it is none that belongs here.</summary>
     /// <param name="payload">As it came.</param>
     /// <param name="how">For the message's life, such as <c>at sequence 7</c>.</param>

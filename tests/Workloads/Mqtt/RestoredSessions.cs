@@ -110,6 +110,12 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
         var id = device.Line.Connections.FindLast(one => one.AcceptedAt <= backup.BegunAt)!.Hello.ClientId;
         client.Received = delivery =>
         {
+            // A later SUBSCRIBE brings a message once more as the retained value, and that has an ack of its own.
+            if (delivery.IsRetained && fleet.Find(delivery.Payload) is { } retained && twin.IsDoneInBackup(retained.Message))
+            {
+                return;
+            }
+
             if (fleet.Find(delivery.Payload) is { } post && device.Subscriptions.All.Any(one => Takes((one, device), post.Topic)))
             {
                 twin.Allow(post.Message);

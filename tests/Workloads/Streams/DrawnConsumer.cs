@@ -125,6 +125,9 @@ internal sealed class DrawnConsumer
                 "all" => (true, false),
                 "new" => (message.SentAt > CreatedAt, message.AcknowledgedAt < AskedAt),
                 "last" or "last_per_subject" => (message.SentAt > CreatedAt || !newer.Any(), newer.Any(other => other.Message.AcknowledgedAt < AskedAt)),
+
+                // A time that the leader's clock has yet to reach means the end of the stream, as for nats-server.
+                "by_start_time" => (_isFromStart!(one), !_isFromStart(one) && message.SentAt < AskedAt),
                 _ => (_isFromStart!(one), !_isFromStart(one)),
             };
             if (isBefore && Received.HasArrived(message))
