@@ -18,7 +18,9 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
     private readonly string _name = new CopyConsumerNames(stream, domain, site).Of(origin).Name;
     private bool _isOlder;
     private bool _hasReplacedOlder;
-    private RetentionPolicy _retention;
+
+    /// <summary>Null until the origin has shown it.</summary>
+    private RetentionPolicy? _retention;
 
     /// <summary>The window of the next consumer that is made for <c>sourcing</c>.</summary>
     public AckWindow Window { get; } = new();
@@ -151,12 +153,18 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
             await DeleteAsync(AckingName);
         }
 
+        if (_isOlder && _retention is null)
+        {
+            // The origin may have connected only after the first question. An older one would lose messages of interest to a consumer without acks.
+            await TryInspectAsync(isExpected: false, end);
+        }
+
         return _isOlder ? null : consumer;
     }
 
     private async Task<RemoteConsumer> CreateOnOlderAsync(ConsumerConfig wanted, CancellationToken end)
     {
-        if (_retention == RetentionPolicy.Limits)
+        if (_retention is null or RetentionPolicy.Limits)
         {
             // Unlike a direct one, this consumer is refused by a work queue, from which it would take messages as it sends them.
             var reading = await api.PutConsumerAsync(origin.Name, wanted with { Name = $"{_name}_{RemoteApi.NewName()}", MemoryStorage = true }, end);
