@@ -177,13 +177,17 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
             await _resume.WaitAsync();
             do
             {
-                if (_isClosed)
+                ValueTask unfinished;
+                lock (_gate)
                 {
-                    return;
+                    if (_isClosed)
+                    {
+                        return;
+                    }
+
+                    (unfinished, _unfinishedWrite) = (_unfinishedWrite, default);
                 }
 
-                var unfinished = _unfinishedWrite;
-                _unfinishedWrite = default;
                 if (!unfinished.IsCompletedSuccessfully)
                 {
                     _deadline.Start();
@@ -287,6 +291,7 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
             _tail = null;
             _pendingBytes = 0;
             CompleteDrainWaiters();
+            DropWriteIfClosed();
         }
 
         _resume.Set();
@@ -308,7 +313,12 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
             var write = _transport.WriteAsync(slab.Buffer.AsMemory(0, slab.Length));
             if (!write.IsCompletedSuccessfully)
             {
-                _unfinishedWrite = write;
+                lock (_gate)
+                {
+                    _unfinishedWrite = write;
+                    DropWriteIfClosed();
+                }
+
                 _nextToWrite++;
                 return false;
             }
@@ -317,6 +327,16 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
         }
 
         return !FinishTaken();
+    }
+
+    /// <summary>Under the lock. The writer loop no longer awaits the last write, whose failure the runtime would report as lost.</summary>
+    private void DropWriteIfClosed()
+    {
+        if (_isClosed)
+        {
+            _unfinishedWrite.AsTask().Ignore();
+            _unfinishedWrite = default;
+        }
     }
 
     /// <summary>Returns the written slabs to the pool and takes the next ones. False if there are none and the writer is now idle.</summary>
