@@ -118,7 +118,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     public bool NeverGetsSubject(in RecordBatch batch)
     {
         var offset = 0;
-        return batch.Count == 1 && channel.Tail!.Stream is { Settings: { DiscardsNewPerSubject: true, Retention: StreamRetention.Limits } } stream
+        return batch.Count == 1 && channel.Tail?.Stream is { Settings: { DiscardsNewPerSubject: true, Retention: StreamRetention.Limits } } stream
             && batch.TryReadAt(ref offset, 0, out var only) && (only.Run & RunMark.Continues) == 0
             && stream.SubjectOf(only) is var subject && stream.IsFull(subject) && !stream.Timers.MayExpire(subject);
     }

@@ -23,9 +23,6 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
     /// <inheritdoc cref="PublishResult.NeverFits"/>
     private bool _neverFits;
 
-    /// <inheritdoc cref="PublishAdmission.NeverGetsSubject"/>
-    private bool _neverGetsSubject;
-
     public Task<PublishResult> Applied => _applied.Task;
 
     public override bool MayBlock => batch.Length >= LargeBatchBytes;
@@ -53,7 +50,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
     public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
         var refusal = channel.Publishes.Refuse(this);
-        (_neverFits, _neverGetsSubject) = (channel.Publishes.NeverFits(Header, refusal), channel.Publishes.NeverGetsSubject(Header));
+        _neverFits = channel.Publishes.NeverFits(Header, refusal);
         if (refusal is { } reason)
         {
             Fail(new ReplicaUnavailableException($"The {channel.Name.Described} takes no messages of clients: {reason}.") { Reason = reason });
@@ -81,7 +78,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
                 channel.Publishes.OnJudged(verdicts);
             }
 
-            var neverFits = _neverFits || (_neverGetsSubject && verdicts is [{ Reason: PublishRefusal.TooManyOfSubject }]);
+            var neverFits = _neverFits || (verdicts is [{ Reason: PublishRefusal.TooManyOfSubject }] && channel.Publishes.NeverGetsSubject(proposal.Header));
             proposal._applied.TrySetResult(result is StoredBatch stored
                 ? new PublishResult(stored.FirstSequence, Error: null) { Verdicts = verdicts, NeverFits = neverFits }
                 : new PublishResult((ulong)result, Error: null));

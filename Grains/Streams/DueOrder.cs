@@ -38,6 +38,17 @@ internal sealed class DueOrder
 
     public void RemoveFirst() => _queue.Dequeue();
 
+    /// <summary>Whether the message of some entry is still there. Drops the entries before it, so that none is looked at twice.</summary>
+    public bool HasHeld(ITailMessages messages)
+    {
+        while (_queue.TryPeek(out _, out var first) && !messages.Holds(first.Sequence))
+        {
+            RemoveFirst();
+        }
+
+        return Count > 0;
+    }
+
     /// <summary>
     /// Drops the entries of messages that are gone, once their number could be large: when the entries have doubled, or far outnumber the stream's messages.
     /// </summary>

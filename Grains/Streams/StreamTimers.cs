@@ -71,7 +71,7 @@ internal sealed class StreamTimers(StreamTail stream)
     public bool MayExpire(ReadOnlySpan<byte> subject)
     {
         var hasAge = Settings.MaxAge > TimeSpan.Zero;
-        if (!Settings.AllowsTtl || (!hasAge && _expiries.Count == 0))
+        if (!Settings.AllowsTtl || (!hasAge && !_expiries.HasHeld(stream.Messages)))
         {
             return hasAge;
         }

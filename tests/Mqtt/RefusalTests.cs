@@ -81,6 +81,23 @@ public sealed class RefusalTests(SharedServer server)
         Assert.Equal(kind == "another's TTL" ? 4 : 3, stream.Info.State.Messages);
     }
 
+    [Fact]
+    public async Task A_full_subject_with_many_messages_does_not_wait_for_the_ttl_of_a_deleted_one()
+    {
+        const int Limit = 150;
+        await using var nats = await server.ConnectNatsAsync();
+        var jetStream = nats.CreateJetStreamContext();
+        var stream = await jetStream.CreateStreamAsync(
+            new(_name, [$"{_name}.*"]) { Discard = StreamConfigDiscard.New, DiscardNewPerSubject = true, MaxMsgsPerSubject = Limit, AllowMsgTTL = true });
+        (await jetStream.PublishAsync($"{_name}.z", "gone", headers: new NatsHeaders { ["Nats-TTL"] = "1h" })).EnsureSuccess();
+        await stream.DeleteMessageAsync(new() { Seq = 1 });
+        await Task.WhenAll(Enumerable.Range(0, Limit).Select(async _ => (await jetStream.PublishAsync($"{_name}.a", "kept")).EnsureSuccess()));
+
+        using var device = await ConnectAsync(server.Port, Hello.Lasting(5));
+        await device.SendAsync(device.EncodePublish($"{_name}/a", "later", qos: 1, 1));
+        Assert.Equal(0x83, await device.ExpectAckAsync(PubAck, 1));
+    }
+
     /// <summary>The pause before a further try is half a minute here, and a few of them are more than the test waits.</summary>
     [Fact]
     public async Task Messages_for_a_subject_that_stays_full_cause_no_pause_among_others()
