@@ -111,7 +111,9 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
             FilterSubject = origin.Filters is [var only] ? only : null,
             FilterSubjects = origin.Filters.Length > 1 ? origin.Filters : null,
         };
-        var consumer = RemoteApi.Require((_isOlder ? null : await TrySourcingAsync(wanted, end)) ?? await CreateOnOlderAsync(wanted, end));
+        var sourcing = _isOlder ? null : await TrySourcingAsync(wanted, end);
+        var consumer = RemoteApi.Require(sourcing ?? await CreateOnOlderAsync(wanted, end));
+        _isOlder = sourcing is null;
         var config = RemoteApi.Read<ConsumerConfig>(consumer.Config);
         if (config.Filters.Count < wanted.Filters.Count)
         {
@@ -141,7 +143,7 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
         }
 
         var config = consumer.Error is null ? RemoteApi.Read<ConsumerConfig>(consumer.Config) : null;
-        _isOlder = config is null ? UnknownSourcing.Contains(consumer.Error!.ErrorCode) : !config.Sourcing;
+        var isOlder = config is null ? UnknownSourcing.Contains(consumer.Error!.ErrorCode) : !config.Sourcing;
         if (config is { Sourcing: false })
         {
             await api.AskAsync<RemoteConsumer>($"CONSUMER.DELETE.{origin.Name}.{consumer.Name}", "", end);
@@ -153,13 +155,13 @@ internal sealed class ExternalConsumers(RemoteApi api, StreamSettings stream, St
             await DeleteAsync(AckingName);
         }
 
-        if (_isOlder && _retention is null)
+        if (isOlder && _retention is null)
         {
             // The origin may have connected only after the first question. An older one would lose messages of interest to a consumer without acks.
             await TryInspectAsync(isExpected: false, end);
         }
 
-        return _isOlder ? null : consumer;
+        return isOlder ? null : consumer;
     }
 
     private async Task<RemoteConsumer> CreateOnOlderAsync(ConsumerConfig wanted, CancellationToken end)

@@ -11,9 +11,11 @@ public sealed class ExternalConsumersTests
 {
     /// <summary>A consumer without acks would take the messages of an interest stream as it sends them, and leave those of an earlier one for ever.</summary>
     [Theory]
-    [InlineData("interest", true)]
-    [InlineData("limits", false)]
-    public async Task OlderOrigin_ThatConnectsJustAfterTheQuestionForItsRetention_IsAskedAgain(string retention, bool acknowledges)
+    [InlineData("interest", 0, true)]
+    [InlineData("interest", 1, true)]
+    [InlineData("interest", 2, true)]
+    [InlineData("limits", 0, false)]
+    public async Task OlderOrigin_ThatConnectsJustAfterTheQuestionForItsRetention_IsAskedAgain(string retention, int answersBeforeACut, bool acknowledges)
     {
         var (server, end) = (new OlderServer(retention), TestContext.Current.CancellationToken);
         await using var api = new RemoteApi(server, "API", "inbox", new FakeTimeProvider());
@@ -21,7 +23,10 @@ public sealed class ExternalConsumersTests
         var consumers = new ExternalConsumers(api, new StreamSettings { Name = "COPY", Sources = [origin] }, origin, domain: null, site: 0);
         Assert.Null(await consumers.TryInspectAsync(isExpected: true, end));
 
-        server.IsConnected = true;
+        server.AnswersLeft = answersBeforeACut;
+        await Assert.ThrowsAsync<UnansweredException>(() => consumers.OpenAsync(after: 0, since: 0, newest: 0, isAllStored: false, end));
+
+        server.AnswersLeft = int.MaxValue;
         await using var session = (await consumers.OpenAsync(after: 0, since: 0, newest: 0, isAllStored: false, end)).Session;
         Assert.Equal(acknowledges, session.Acknowledges);
     }
@@ -31,7 +36,7 @@ public sealed class ExternalConsumersTests
     {
         private Action<ReceivedMessage>? _inbox;
 
-        public bool IsConnected { get; set; }
+        public int AnswersLeft { get; set; }
 
         public Task<IAsyncDisposable> SubscribeAsync(string subject, Action<ReceivedMessage> handler)
         {
@@ -41,14 +46,15 @@ public sealed class ExternalConsumersTests
 
         public Task<bool> PublishAsync(string subject, string? replyTo, byte[] payload, params (string Name, string Value)[] headers)
         {
-            if (IsConnected)
+            var isConnected = AnswersLeft-- > 0;
+            if (isConnected)
             {
                 var answer = payload.Length > 0 ? JsonNode.Parse(payload)! : new JsonObject { ["config"] = new JsonObject { ["retention"] = retention } };
                 answer["config"]!.AsObject().Remove("sourcing");
                 _inbox!(new ReceivedMessage(Encoding.UTF8.GetBytes(replyTo!), [], [], Encoding.UTF8.GetBytes(answer.ToJsonString())));
             }
 
-            return Task.FromResult(IsConnected);
+            return Task.FromResult(isConnected);
         }
 
         public ValueTask DisposeAsync() => ValueTask.CompletedTask;
