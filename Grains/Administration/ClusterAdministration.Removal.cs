@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Records.Retries;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
@@ -14,11 +15,15 @@ public sealed partial class ClusterAdministration
     /// <summary>A server must be silent for this long before its copies are given up: a busy one is taken for dead much sooner.</summary>
     private static readonly TimeSpan LostAfter = TimeSpan.FromSeconds(2);
 
+    /// <summary>A removal may take seconds to decide, also when its command was interrupted. The <c>add</c> that takes it back must not overtake it.</summary>
+    private readonly NameTurns _turns = new();
+
     /// <summary>How long the removal of a lost server waits for that of the one before it.</summary>
     private TimeSpan TurnTimeout => CallTimes.Of(host.Services.Time).StepTimeout * 1.5;
 
     public async Task<AdminResult> RemoveAsync(string node, bool dryRun)
     {
+        using var turn = dryRun ? null : await _turns.TakeAsync(node);
         while (true)
         {
             if (!dryRun && host.IsFormed && host.AbsentPeers.Contains(node))

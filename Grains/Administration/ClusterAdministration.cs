@@ -61,7 +61,7 @@ public sealed partial class ClusterAdministration(
             };
     });
 
-    public Task<AdminResult> DrainAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, _, silo) =>
+    public Task<AdminResult> DrainAsync(string node, bool dryRun) => ChangeInTurnAsync(node, dryRun, (known, _, silo) =>
     {
         var entry = known.Metadata.Silos.All[silo];
         var staying = ClusterSummarizer.CountOnlyReplicas(known, silo) is > 0 and var count
@@ -74,7 +74,7 @@ public sealed partial class ClusterAdministration(
                 $"{node} gives up what it leads, and leads nothing until it is added again.{staying}");
     });
 
-    public Task<AdminResult> AddAsync(string node, bool dryRun) => ChangeAsync(node, dryRun, (known, summary, silo) =>
+    public Task<AdminResult> AddAsync(string node, bool dryRun) => ChangeInTurnAsync(node, dryRun, (known, summary, silo) =>
     {
         if (RemovalCheck.IsFinal(silo, known, summary))
         {
@@ -96,6 +96,12 @@ public sealed partial class ClusterAdministration(
         var answers = await silos.AskAsync(
             [node], [], _ => host.TransferAsync(new GroupId(plan.Group), target), (_, silo) => silo.TransferAsync(plan.Group, target.Value));
         return answers.GetValueOrDefault(node);
+    }
+
+    private async Task<AdminResult> ChangeInTurnAsync(string node, bool dryRun, Planner plan)
+    {
+        using var turn = dryRun ? null : await _turns.TakeAsync(node);
+        return await ChangeAsync(node, dryRun, plan);
     }
 
     /// <summary>Plans and proposes one metadata command that concerns a node.</summary>

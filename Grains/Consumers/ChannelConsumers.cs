@@ -5,6 +5,7 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Streams;
 using Bayou.Records;

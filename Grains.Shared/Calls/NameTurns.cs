@@ -1,7 +1,7 @@
-namespace Bayou.Grains.Consumers;
+namespace Bayou.Grains.Shared.Calls;
 
 /// <summary>Lets one piece of work at a time have a name, in the order of the calls. A name takes memory only while it is in use. Any thread.</summary>
-internal sealed class NameTurns
+public sealed class NameTurns
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, Turn> _newest = new(StringComparer.Ordinal);
