@@ -40,12 +40,12 @@ internal sealed class OutboundQueue : IThreadPoolWorkItem, IDisposable
     private bool _isFlushOwed;
     private bool _isClosed;
     private bool _refusesMessages;
+    private ValueTask _unfinishedWrite;
 
     // Owned by the current writer.
     private List<OutboundSlab> _writing = [];
     private int _nextToWrite;
     private int _settledCount;
-    private ValueTask _unfinishedWrite;
 
     /// <param name="transport">Takes the bytes.</param>
     /// <param name="deadline">Watches writes that do not complete at once.</param>

@@ -58,7 +58,7 @@ internal sealed class BucketProgram(INatsKVStore keys, INatsObjStore files)
 
     private async Task WorkAsync()
     {
-        _ = WatchFilesAsync();
+        _ = KeepWatchingAsync("of files", WatchFilesAsync, () => !_seenFiles.IsEmpty);
         await Task.WhenAll(_watchers.Select(BeginToWatchAsync));
         var stopping = Task.Run(Console.ReadLine);
         var (begun, done) = (0, 0);
@@ -164,7 +164,7 @@ internal sealed class BucketProgram(INatsKVStore keys, INatsObjStore files)
                 return ValueTask.FromResult(false);
             },
         };
-        _ = WatchAsync();
+        _ = KeepWatchingAsync(watcher.Name, WatchAsync, () => begun.Task.IsCompleted);
         return begun.Task;
 
         async Task WatchAsync()
@@ -173,8 +173,6 @@ internal sealed class BucketProgram(INatsKVStore keys, INatsObjStore files)
             {
                 watcher.Seen.Enqueue(Change.Of(entry));
             }
-
-            _wrong.Enqueue($"watcher {watcher.Name} ended");
         }
     }
 
@@ -185,8 +183,21 @@ internal sealed class BucketProgram(INatsKVStore keys, INatsObjStore files)
         {
             _seenFiles[info.Name] = info.Deleted;
         }
+    }
 
-        _wrong.Enqueue("the watcher of files ended");
+    /// <summary>The library gives a watch up if its first request times out, as on a cluster that has just started on a busy machine.</summary>
+    private async Task KeepWatchingAsync(string name, Func<Task> watch, Func<bool> hasBegun)
+    {
+        var watching = watch();
+        await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        while (watching.Exception?.InnerException is NatsJSApiNoResponseException && !hasBegun())
+        {
+            await Task.Delay(Pause);
+            watching = watch();
+            await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        _wrong.Enqueue($"watcher {name} ended {watching.Exception}");
     }
 
     private async Task CompareAsync()

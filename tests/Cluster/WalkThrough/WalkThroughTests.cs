@@ -93,7 +93,7 @@ public sealed class WalkThroughTests(ITestOutputHelper output)
 
             var report = await dots.StopAsync();
             output.WriteLine($"{report.Published} published, {report.Acknowledged} acknowledged, given up by the client: {string.Join(' ', report.Failed)}");
-            Assert.Empty(report.Lost);
+            Assert.True(report.Lost.Length == 0, string.Join('\n', report.Lost));
             Assert.Empty(report.Missing);
 
             // At most what was in flight inside a killed gateway.

@@ -109,7 +109,24 @@ public sealed class SharingWorkload(World world) : Workload(world)
     {
         var heard = Ledger.Open("subscriber with permissions", $"{member.Client.Name} on {pattern}", member.Login.Account, Promise.Once);
         _listeners.Add(new Listener(member, pattern, heard));
-        member.Client.Subscribe(pattern, message => heard.Receive(message.Payload, $"as {message.Subject}"), queue);
+        var connections = new Dictionary<Message, int>();
+        member.Client.Subscribe(pattern, Receive, queue);
+
+        // A client that has changed its server may be there before a message that its former server has given to both.
+        void Receive(NatsMessage delivery)
+        {
+            if (Ledger.Find(delivery.Payload) is { } message)
+            {
+                if (connections.TryGetValue(message, out var former) && former != member.Client.Connections)
+                {
+                    heard.AllowRepeat(message);
+                }
+
+                connections[message] = member.Client.Connections;
+            }
+
+            heard.Receive(delivery.Payload, $"as {delivery.Subject}");
+        }
     }
 
     private async Task TalkAsync()

@@ -111,7 +111,7 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
         client.Received = delivery =>
         {
             // A later SUBSCRIBE brings a message once more as the retained value, and that has an ack of its own.
-            if (delivery.IsRetained && fleet.Find(delivery.Payload) is { } retained && twin.IsDoneInBackup(retained.Message))
+            if (delivery.IsRetained && !device.KeepsRetainFlag && fleet.Find(delivery.Payload) is { } retained && twin.IsDoneInBackup(retained.Message))
             {
                 return;
             }

@@ -127,7 +127,7 @@ internal sealed class DrawnConsumer
                 "last" or "last_per_subject" => (message.SentAt > CreatedAt || !newer.Any(), newer.Any(other => other.Message.AcknowledgedAt < AskedAt)),
 
                 // A time that the leader's clock has yet to reach means the end of the stream, as for nats-server.
-                "by_start_time" => (_isFromStart!(one), !_isFromStart(one) && message.SentAt < AskedAt),
+                "by_start_time" => (_isFromStart!(one), !_isFromStart(one) && message.AcknowledgedAt < AskedAt),
                 _ => (_isFromStart!(one), !_isFromStart(one)),
             };
             if (isBefore && Received.HasArrived(message))
