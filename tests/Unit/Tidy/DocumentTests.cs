@@ -38,7 +38,7 @@ public sealed partial class DocumentTests
         var waits = SourceTree.Files(".md")
             .SelectMany(static document => WaitForStart().Matches(SourceTree.Read(document)).Select(match => $"{document}: {match.Value}")).ToList();
         Assert.NotEmpty(waits);
-        Assert.All(waits, static wait => Assert.Contains("|| ! kill -0 $", wait, StringComparison.Ordinal));
+        Assert.All(waits, static wait => Assert.EndsWith("|| ! kill -0 $!;", wait, StringComparison.Ordinal));
     }
 
     [Fact]
