@@ -19,9 +19,6 @@ internal sealed class StreamTimers(StreamTail stream)
     /// <summary>Most messages of each kind that are looked at in one turn, before other work gets to run.</summary>
     private const int MaxPerTurn = 10_000;
 
-    /// <summary>Most messages that <see cref="MayExpire"/> reads, since a publisher can cause that with each message.</summary>
-    private const int MaxPerSubject = 100;
-
     private const int TargetBatchBytes = 256 * 1024;
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
@@ -31,6 +28,9 @@ internal sealed class StreamTimers(StreamTail stream)
 
     /// <summary>For schedules whose subjects get the copies of others: up to which sequence there are only such copies.</summary>
     private readonly Dictionary<ulong, ulong> _copiesTo = [];
+
+    /// <summary>For full subjects, by their oldest message: up to which sequence none leaves by itself, with or without an age limit.</summary>
+    private readonly Dictionary<(ulong Oldest, bool HasAge), ulong> _staysTo = [];
 
     /// <summary>Where the age limit goes on: the messages before it are gone, or live for ever.</summary>
     private ulong _agesFrom;
@@ -67,7 +67,10 @@ internal sealed class StreamTimers(StreamTail stream)
 
     public void Add(DueKind kind, ulong sequence, long due) => (kind == DueKind.Expiry ? _expiries : _schedules).Add(sequence, due);
 
-    /// <summary>Whether a message of a subject will go by its age or its TTL. True in doubt.</summary>
+    /// <summary>
+    /// Whether a message of a subject will go by its age or its TTL. True in doubt. A publisher can ask with each message, so each call goes on where the last
+    /// one stopped.
+    /// </summary>
     public bool MayExpire(ReadOnlySpan<byte> subject)
     {
         var hasAge = Settings.MaxAge > TimeSpan.Zero;
@@ -78,14 +81,17 @@ internal sealed class StreamTimers(StreamTail stream)
 
         try
         {
-            var (filter, sequence) = (new SubjectFilter(subject.ToArray()), 0ul);
-            for (var looks = 0; stream.Subjects.TryFindNext(filter, sequence, out sequence); looks++)
+            stream.Subjects.TryFindOldest(subject, out var oldest, out _);
+            var (filter, key) = (new SubjectFilter(subject.ToArray()), (oldest, hasAge));
+            for (var looks = 0; stream.Subjects.TryFindNext(filter, _staysTo.GetValueOrDefault(key), out var sequence); looks++)
             {
-                if (looks == MaxPerSubject || !stream.Messages.TryRead(sequence, out var message)
+                if (looks == MaxPerTurn || !stream.Messages.TryRead(sequence, out var message)
                     || (MessageTtl.Of(message.Headers) is { } life ? life != MessageTtl.Never : hasAge))
                 {
                     return true;
                 }
+
+                _staysTo[key] = sequence;
             }
 
             return false;
@@ -108,6 +114,11 @@ internal sealed class StreamTimers(StreamTail stream)
         if (_copiesTo.Count > _schedules.Count)
         {
             _copiesTo.Clear();
+        }
+
+        if (_staysTo.Count > stream.Subjects.SubjectCount)
+        {
+            _staysTo.Clear();
         }
     }
 

@@ -81,21 +81,62 @@ public sealed class RefusalTests(SharedServer server)
         Assert.Equal(kind == "another's TTL" ? 4 : 3, stream.Info.State.Messages);
     }
 
-    [Fact]
-    public async Task A_full_subject_with_many_messages_does_not_wait_for_the_ttl_of_a_deleted_one()
+    /// <summary>The stream reads 10,000 messages for each try of the device.</summary>
+    [Theory, InlineData("deleted TTL", 150), InlineData("another's TTL", 150), InlineData("another's TTL", 10_050), InlineData("age, endless TTL", 150)]
+    public async Task A_full_subject_with_many_messages_does_not_wait_for_what_leaves_elsewhere(string kind, int limit)
     {
-        const int Limit = 150;
+        var hasAge = kind.StartsWith("age", StringComparison.Ordinal);
         await using var nats = await server.ConnectNatsAsync();
         var jetStream = nats.CreateJetStreamContext();
-        var stream = await jetStream.CreateStreamAsync(
-            new(_name, [$"{_name}.*"]) { Discard = StreamConfigDiscard.New, DiscardNewPerSubject = true, MaxMsgsPerSubject = Limit, AllowMsgTTL = true });
-        (await jetStream.PublishAsync($"{_name}.z", "gone", headers: new NatsHeaders { ["Nats-TTL"] = "1h" })).EnsureSuccess();
-        await stream.DeleteMessageAsync(new() { Seq = 1 });
-        await Task.WhenAll(Enumerable.Range(0, Limit).Select(async _ => (await jetStream.PublishAsync($"{_name}.a", "kept")).EnsureSuccess()));
+        var stream = await jetStream.CreateStreamAsync(new(_name, [$"{_name}.*"])
+        {
+            Discard = StreamConfigDiscard.New,
+            DiscardNewPerSubject = true,
+            MaxMsgsPerSubject = limit,
+            AllowMsgTTL = true,
+            MaxAge = TimeSpan.FromHours(hasAge ? 2 : 0),
+        });
+        (await jetStream.PublishAsync($"{_name}.z", "leaves", headers: new NatsHeaders { ["Nats-TTL"] = "1h" })).EnsureSuccess();
+        if (kind == "deleted TTL")
+        {
+            await stream.DeleteMessageAsync(new() { Seq = 1 });
+        }
+
+        foreach (var chunk in Enumerable.Range(0, limit).Chunk(500))
+        {
+            await Task.WhenAll(chunk.Select(async _ =>
+                (await jetStream.PublishAsync($"{_name}.a", "kept", headers: hasAge ? new NatsHeaders { ["Nats-TTL"] = "never" } : null)).EnsureSuccess()));
+        }
 
         using var device = await ConnectAsync(server.Port, Hello.Lasting(5));
         await device.SendAsync(device.EncodePublish($"{_name}/a", "later", qos: 1, 1));
         Assert.Equal(0x83, await device.ExpectAckAsync(PubAck, 1));
+    }
+
+    [Fact]
+    public async Task A_full_subject_that_was_found_to_stay_full_waits_once_its_stream_has_an_age_limit()
+    {
+        await using var nats = await server.ConnectNatsAsync();
+        var jetStream = nats.CreateJetStreamContext();
+        StreamConfig settings = new(_name, [$"{_name}.*"])
+        {
+            Discard = StreamConfigDiscard.New,
+            DiscardNewPerSubject = true,
+            MaxMsgsPerSubject = 1,
+            AllowMsgTTL = true,
+        };
+        var stream = await jetStream.CreateStreamAsync(settings);
+        (await jetStream.PublishAsync($"{_name}.z", "leaves", headers: new NatsHeaders { ["Nats-TTL"] = "1h" })).EnsureSuccess();
+        using var device = await ConnectAsync(server.Port, Hello.Lasting(5));
+        await device.PublishAsync($"{_name}/a", "first");
+        await device.SendAsync(device.EncodePublish($"{_name}/a", "refused", qos: 1, 1));
+        Assert.Equal(0x83, await device.ExpectAckAsync(PubAck, 1));
+
+        await jetStream.UpdateStreamAsync(settings with { MaxAge = TimeSpan.FromHours(2) });
+        await device.SendAsync([.. device.EncodePublish($"{_name}/a", "waits", qos: 1, 2), .. device.EncodePublish($"{_name}/b", "behind", qos: 1, 3)]);
+        await device.PingAsync();
+        await stream.DeleteMessageAsync(new() { Seq = 2 });
+        Assert.Equal((0, 0), (await device.ExpectAckAsync(PubAck, 2), await device.ExpectAckAsync(PubAck, 3)));
     }
 
     /// <summary>The pause before a further try is half a minute here, and a few of them are more than the test waits.</summary>
