@@ -47,7 +47,11 @@ public sealed class AwaitedReplies<TKey, TReply>
         public void Dispose()
         {
             _table._waiting.TryRemove(KeyValuePair.Create(_key, _reply));
-            _reply.TrySetCanceled();
+            if (!_reply.TrySetCanceled())
+            {
+                // The sender may have given up just before a failure. The runtime would report one that nobody has read as lost.
+                _ = _reply.Task.Exception;
+            }
         }
     }
 }

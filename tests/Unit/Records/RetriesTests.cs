@@ -31,6 +31,15 @@ public sealed class RetriesTests
     }
 
     [Fact]
+    public Task RequestThatFailsAfterItsSenderHasGivenUp_IsNoLostFailure() => LostFailures.AssertNoneAsync(static failure =>
+    {
+        var replies = new AwaitedReplies<int, int>();
+        using var awaited = replies.Expect(1);
+        replies.Fail(1, failure);
+        return Task.CompletedTask;
+    });
+
+    [Fact]
     public async Task Reply_FindsItsRequestOnce()
     {
         var replies = new AwaitedReplies<int, string>();

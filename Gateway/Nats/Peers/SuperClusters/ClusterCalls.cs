@@ -19,10 +19,7 @@ public sealed class ClusterCalls
 
     private readonly SuperClusterMesh _mesh;
     private readonly ConcurrentDictionary<string, Func<string, byte[], Task<byte[]>>> _handlers = new(StringComparer.Ordinal);
-
-    /// <summary>A failure travels as text, since the runtime reports an exception as lost if its caller has just given up.</summary>
-    private readonly AwaitedReplies<(ClusterPeer Connection, string Number), (byte[] Body, string? Failure)> _waiting = new();
-
+    private readonly AwaitedReplies<(ClusterPeer Connection, string Number), byte[]> _waiting = new();
     private long _count;
     private int _handledCount;
 
@@ -42,10 +39,9 @@ public sealed class ClusterCalls
 
         var key = (connection, Number: Interlocked.Increment(ref _count).ToString(CultureInfo.InvariantCulture));
         using var awaited = _waiting.Expect(key);
-        var (answer, failure) = !connection.IsClosed && TrySend(connection, "call", verb, key.Number, body.Span)
+        return !connection.IsClosed && TrySend(connection, "call", verb, key.Number, body.Span)
             ? await awaited.Reply.WaitAsync(cancellationToken)
-            : ([], $"the connection to {cluster} takes no more");
-        return failure is null ? answer : throw new IOException(failure);
+            : throw new IOException($"the connection to {cluster} takes no more");
     }
 
     /// <summary>Takes a call on an inbound connection, or its outcome on an outbound one.</summary>
@@ -56,9 +52,13 @@ public sealed class ClusterCalls
         {
             _ = AnswerAsync(connection, Encoding.UTF8.GetString(command.Account), number, body);
         }
+        else if (command.Origin.SequenceEqual("answer"u8))
+        {
+            _waiting.Answer((connection, number), body);
+        }
         else
         {
-            _waiting.Answer((connection, number), (body, command.Origin.SequenceEqual("answer"u8) ? null : Encoding.UTF8.GetString(body)));
+            _waiting.Fail((connection, number), new IOException(Encoding.UTF8.GetString(body)));
         }
     }
 
@@ -67,7 +67,7 @@ public sealed class ClusterCalls
     {
         foreach (var key in _waiting.Keys.Where(call => call.Connection == connection).OrderBy(static call => call.Number, StringComparer.Ordinal))
         {
-            _waiting.Answer(key, ([], $"the connection to {connection.Terms.Cluster} has ended"));
+            _waiting.Fail(key, new IOException($"the connection to {connection.Terms.Cluster} has ended"));
         }
     }
 

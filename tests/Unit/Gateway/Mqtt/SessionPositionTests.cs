@@ -54,6 +54,26 @@ public sealed class SessionPositionTests
         }
     }
 
+    /// <summary>The scenario has an instance of its own, since that of the test would keep the failure alive.</summary>
+    [Fact]
+    public Task ReadThatFailsAfterTheStop_IsNoLostFailure() =>
+        LostFailures.AssertNoneAsync(static failure => new SessionPositionTests().StopDuringAReadAsync(failure));
+
+    private async Task StopDuringAReadAsync(Exception failure)
+    {
+        using var client = new FakeClient(new SubjectRouter());
+        using var session = Open(client);
+        var table = new SubscriptionTable();
+        table.Set(new SessionSubscription(new SubscriptionRecord { Filter = "old", Qos = 1 }, TopicFilter.Parse("old")!));
+        session.Subscribe(table, 0);
+        session.Pause();
+        session.Resume(session.Subscriptions, until: 1, logEnd: 1);
+        session.Start();
+        Assert.Equal(2, _readCount);
+        await session.StopAsync();
+        _secondRead.SetException(failure);
+    }
+
     private Session Open(FakeClient client)
     {
         var grains = Fake.Of<IGrainFactory>((_, _) => Fake.Of<IStreamGrain>((_, arguments) => Answer(arguments[0])));

@@ -43,7 +43,7 @@ internal sealed class FakeTransport : IConnectionTransport
         blocked.SetResult();
     }
 
-    public void Break() => _blocked?.SetException(new IOException("broken"));
+    public void Break(Exception? failure = null) => _blocked?.SetException(failure ?? new IOException("broken"));
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> bytes)
     {

@@ -39,6 +39,18 @@ public sealed class OutboundQueueTests
     }
 
     [Fact]
+    public Task WriteThatFailsAfterTheClose_IsNoLostFailure() => LostFailures.AssertNoneAsync(static async failure =>
+    {
+        using var client = new FakeClient(new SubjectRouter());
+        client.Transport.Block();
+        client.Outbound.Append("a"u8);
+        client.Outbound.Flush();
+        client.Outbound.Close();
+        await client.Outbound.RunAsync();
+        client.Transport.Break(failure);
+    });
+
+    [Fact]
     public async Task AppendsDuringAWrite_AreWrittenByTheWriter()
     {
         using var client = new FakeClient(_router);
