@@ -14,7 +14,8 @@ namespace Bayou.Gateway.Pages.Administration;
 internal sealed class ServerTroubles(IServiceProvider services) : IServerTroubles, IGatewayTroubles
 {
     private const int MaxJobs = 10;
-    private const string CopyAdvice = "if this stream is full, raise its limits; if the origin does not answer, check its servers and the way to them";
+    private const string CopyAdvice =
+        "if this stream is full, raise its limits; if the origin does not answer, check its servers and the way to them; if it is missing, create it";
 
     public ServerTrouble[] List()
     {
@@ -47,16 +48,16 @@ internal sealed class ServerTroubles(IServiceProvider services) : IServerTrouble
 
     public GatewayTroubles? Find() => List() is [_, ..] troubles ? new(services.GetRequiredService<ServerIdentity>().Name, troubles) : null;
 
-    private static ServerTrouble Of(StandingJob job)
+    internal static ServerTrouble Of(StandingJob job)
     {
         var key = ChannelKey.Parse(job.Key.Stream);
         var stream = key.Name != JobKey.All ? job.Key.Stream : job.Key.Kind == JobKind.ChannelMigration ? "all channels" : $"account {key.Account}";
         var (subject, advice) = job.Key.Kind switch
         {
-            JobKind.Mirror => ($"the mirror {stream}", $"{CopyAdvice}; if it is missing, create it"),
+            JobKind.Mirror => ($"the mirror {stream}", CopyAdvice),
             JobKind.Source => (
                 job.Peer is null ? $"a source of {stream}" : $"the source {job.Peer} of {stream}",
-                $"{CopyAdvice}; if it is missing, create it, or correct its name under \"sources\" in the settings"),
+                $"{CopyAdvice}, or correct its name under \"sources\" in the settings"),
             JobKind.Move => ($"the move of {stream}", "check that the other cluster can be reached and has room"),
             JobKind.StreamMigration or JobKind.ChannelMigration => ($"the live migration of {stream}", "check the old server, and see \"bayou mirror status\""),
             JobKind.Outbox => (

@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Pages.Administration;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Shared.Headers;
+using Bayou.Records.Jobs;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Administration;
@@ -30,6 +31,15 @@ public sealed class TroublesTests
     {
         var (now, hour) = (DateTimeOffset.UnixEpoch.AddYears(60), TimeSpan.FromHours(1));
         Assert.Equal(expected, Join(Troubles.OfBackups(Three with { BackedUpAt = now - (age * hour) }, limit * hour, now)));
+    }
+
+    /// <summary>An origin that is out of reach must not be created a second time.</summary>
+    [Theory, InlineData(JobKind.Mirror), InlineData(JobKind.Source)]
+    public void StuckCopy_HasAdviceForEachCause_AndNoneWithoutItsCondition(JobKind kind)
+    {
+        var advice = ServerTroubles.Of(new StandingJob(new(kind, "COPY"), "ORIGIN", "no responders", DateTimeOffset.UnixEpoch)).Advice;
+        Assert.Equal(
+            ["if this stream is full", "if the origin does not answer", "if it is missing"], advice.Split("; ").Select(static part => part.Split(", ")[0]));
     }
 
     [Fact]

@@ -73,6 +73,46 @@ public sealed class SilentServerTests
         Assert.Equal([other.Name], (await administration.DescribeAsync(withDisks: false)).Unanswered);
     }
 
+    /// <summary>The first change waits for a server's answer, as that of an interrupted command may. A dry run takes no turn, and so sets the pace.</summary>
+    [Theory, InlineData("remove"), InlineData("drain")]
+    public async Task Add_DoesNotOvertakeAChangeThatWaitsForAnAnswer(string first)
+    {
+        await using var cluster = await MemoryCluster.StartAsync(2);
+        var (host, other) = (cluster.Servers.First().Host, cluster.Servers.Last());
+        await MemoryCluster.UntilAsync(() => host.Services.Liveness.IsAlive(other.Host.Life.Silo));
+        var (asked, answered) = (NewSignal(), NewSignal());
+        var grains = Proxy.Of<IGrainFactory>((_, _) => Proxy.Of<ISiloGrain>((method, _) =>
+            method == nameof(ISiloGrain.DescribeReplicasAsync) ? DescribeAsync() : new ReplicaReader(other.Host).DescribeServerAsync(withDisk: false)));
+        var administration = new ClusterAdministration(
+            host, new ReplicaReader(host), new SiloCalls(host, grains, new FakeTimeProvider(), NullLogger<SiloCalls>.Instance),
+            new SiloDirectory(new CurrentSilo()), NullLogger<ClusterAdministration>.Instance);
+
+        Task changing = Task.CompletedTask;
+        await MemoryCluster.InsistAsync(async () =>
+        {
+            changing = first == "remove" ? administration.RemoveAsync(other.Name, dryRun: false) : administration.DrainAsync(other.Name, dryRun: false);
+            return await Task.WhenAny(asked.Task, changing) == asked.Task;
+        });
+        var adding = administration.AddAsync(other.Name, dryRun: false);
+        for (var i = 0; i < 3; i++)
+        {
+            await administration.AddAsync(other.Name, dryRun: true);
+        }
+
+        var hasOvertaken = adding.IsCompleted && !changing.IsCompleted;
+        answered.SetResult();
+        await Task.WhenAll(changing, adding);
+        Assert.False(hasOvertaken);
+
+        static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        async Task<IReadOnlyList<ReplicaStats>> DescribeAsync()
+        {
+            await (asked.TrySetResult() ? answered.Task : Task.CompletedTask);
+            return await new ReplicaReader(other.Host).ReadAsync();
+        }
+    }
+
     public class Proxy : DispatchProxy
     {
         private Func<string, object?[], object> _answer = null!;
