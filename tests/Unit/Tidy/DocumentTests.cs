@@ -41,6 +41,17 @@ public sealed partial class DocumentTests
         Assert.All(waits, static wait => Assert.EndsWith("|| ! kill -0 $!;", wait, StringComparison.Ordinal));
     }
 
+    /// <summary>A reader may paste a whole block, whose later waits need the servers too. A wait that gives up must say so.</summary>
+    [Fact]
+    public void EveryWait_EndsWithAServer_OrSaysThatItGivesUp()
+    {
+        var lines = SourceTree.Files(".md").SelectMany(static document => SourceTree.Read(document).Split('\n').Select(line => $"{document}: {line}")).ToList();
+        Assert.All(lines.Where(static line => Has(line, "until ") && Has(line, "; do ")), static line => Assert.True(Has(line, "|| ! kill -0 "), line));
+        Assert.All(lines.Where(static line => Has(line, "--retry-all-errors")), static line => Assert.True(Has(line, "|| ! echo "), line));
+
+        static bool Has(string line, string text) => line.Contains(text, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void CommandsOfTheReadme_AreThere()
     {
