@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Bayou.ClusterTests.Chaos;
 using Bayou.ClusterTests.Failover;
 using Bayou.ClusterTests.Hosting;
 using Bayou.TestKit;
@@ -16,11 +17,44 @@ internal static class FailoverVerb
     {
         var rounds = new Option<int>("--rounds") { Description = "How often the leader goes away, each way", DefaultValueFactory = static _ => 30 };
         var logs = new Option<DirectoryInfo?>("--logs") { Description = "Directory for the servers' logs" };
+        var peer = new Option<string?>("--peer") { Description = "nats-server 2.11 or later: compare a stream of JetStream on both" };
         var command = new System.CommandLine.Command(Name, "Measure how long publishes and deliveries pause when their leader ends");
         command.Options.Add(rounds);
         command.Options.Add(logs);
-        command.SetAction((parse, _) => MeasureAsync(parse.GetValue(rounds), parse.GetValue(logs)));
+        command.Options.Add(peer);
+        command.SetAction((parse, _) => parse.GetValue(peer) is { } program
+            ? CompareAsync(parse.GetValue(rounds), program)
+            : MeasureAsync(parse.GetValue(rounds), parse.GetValue(logs)));
         return command;
+    }
+
+    /// <summary>The consumer with its defaults gets one round, since that takes half a minute.</summary>
+    private static async Task<int> CompareAsync(int rounds, string peer)
+    {
+        JetStreamTarget[] targets = [new("Bayou", ServerProgram.Path), new("nats-server", peer), new("nats-server, always", peer, "sync_interval: always")];
+        foreach (var target in targets)
+        {
+            await using var cluster = await ChaosCluster.StartAsync(target.Prepare, FaultScope.Processes, new Random(1));
+            await target.OpenChannelsAsync(cluster.Servers(), [StreamFailover.Stream]);
+            Console.WriteLine($"{target.Name,-32} {"median",8} {"worst",8}");
+            await PrintRoundsAsync("SIGKILL", rounds, static node => node.KillAsync(), PullHabit.Prompt);
+            await PrintRoundsAsync("SIGTERM", rounds, static node => node.StopAsync(), PullHabit.Prompt);
+            await PrintRoundsAsync("SIGKILL", 1, static node => node.KillAsync(), PullHabit.Default);
+
+            async Task PrintRoundsAsync(string signal, int count, Func<ClusterNode, Task> end, PullHabit habit)
+            {
+                var measured = new List<StreamFailover>();
+                while (measured.Count < count)
+                {
+                    measured.Add(await StreamFailover.RunAsync(cluster, end, habit));
+                }
+
+                Print($"{signal} publisher", [.. measured.Select(static round => round.Publisher)]);
+                Print($"{signal} {habit} consumer", [.. measured.Select(static round => round.Consumer)]);
+            }
+        }
+
+        return 0;
     }
 
     private static async Task<int> MeasureAsync(int rounds, DirectoryInfo? logs)

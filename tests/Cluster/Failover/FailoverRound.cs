@@ -33,7 +33,7 @@ internal sealed record FailoverRound(
         string[] elsewhere = [.. channels.Where(channel => cluster.LeaderOf(channel) != leader)];
         var publishers = new List<SteadyPublisher>();
         await using var subscriber = hasReaders ? await SteadySubscriber.StartAsync(others[1], channels[0]) : null;
-        await using var consumer = hasReaders ? await SteadyConsumer.StartAsync(others[1], channels[0]) : null;
+        await using var consumer = hasReaders ? await SteadyConsumer.StartAsync(others[1], channels[0], PullHabit.Prompt) : null;
         try
         {
             publishers.Add(await SteadyPublisher.StartAsync(others[0], channels[0]));

@@ -6,22 +6,33 @@ using NATS.Client.JetStream.Models;
 
 namespace Bayou.ClusterTests.Failover;
 
-/// <summary>A durable pull consumer, with the defaults of NATS.Net, that acknowledges each new message of a stream.</summary>
-internal sealed class SteadyConsumer(ClusterNode gateway, string stream) : IAsyncDisposable
+/// <summary>When a consumer that gets no messages pulls again.</summary>
+internal enum PullHabit
+{
+    /// <summary>As NATS.Net does by default: after two missed heartbeats of 15 seconds.</summary>
+    Default,
+
+    /// <summary>When it is told of a new leader, or has missed two heartbeats of a second. A killed nats-server's successor tells nobody.</summary>
+    Prompt,
+}
+
+/// <summary>A durable pull consumer of NATS.Net that acknowledges each new message of a stream.</summary>
+internal sealed class SteadyConsumer(ClusterNode gateway, string stream, PullHabit habit) : IAsyncDisposable
 {
     private const int DefaultBatch = 1000;
 
     private readonly NatsConnection _nats = new(new NatsOpts { Url = gateway.Endpoint.ToString() });
     private readonly CancellationTokenSource _stopping = new();
-    private readonly string _name = UniqueName.Next("steady");
     private Task _consuming = Task.CompletedTask;
+
+    public string Name { get; } = UniqueName.Next("steady");
 
     public DeliveryPauses Pauses { get; } = new();
 
-    public static async Task<SteadyConsumer> StartAsync(ClusterNode gateway, string stream)
+    public static async Task<SteadyConsumer> StartAsync(ClusterNode gateway, string stream, PullHabit habit)
     {
-        var steady = new SteadyConsumer(gateway, stream);
-        var settings = new ConsumerConfig(steady._name) { DeliverPolicy = ConsumerConfigDeliverPolicy.New };
+        var steady = new SteadyConsumer(gateway, stream, habit);
+        var settings = new ConsumerConfig(steady.Name) { DeliverPolicy = ConsumerConfigDeliverPolicy.New };
         steady._consuming = steady.ConsumeAsync(await new NatsJSContext(steady._nats).CreateConsumerAsync(stream, settings));
         return steady;
     }
@@ -30,20 +41,20 @@ internal sealed class SteadyConsumer(ClusterNode gateway, string stream) : IAsyn
     {
         await _stopping.CancelAsync();
         await _consuming;
-        await new NatsJSContext(_nats).DeleteConsumerAsync(stream, _name, CancellationToken.None);
+        await new NatsJSContext(_nats).DeleteConsumerAsync(stream, Name, CancellationToken.None);
         await _nats.DisposeAsync();
         _stopping.Dispose();
     }
 
-    /// <summary>Begins again after each change of leader. NATS.Net itself would pull again only when it misses heartbeats.</summary>
     private async Task ConsumeAsync(INatsJSConsumer consumer)
     {
         while (!_stopping.IsCancellationRequested)
         {
             using var ending = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-            var options = new NatsJSConsumeOpts
+            var options = habit == PullHabit.Default ? null : new NatsJSConsumeOpts
             {
                 MaxMsgs = DefaultBatch,
+                IdleHeartbeat = TimeSpan.FromSeconds(1),
                 NotificationHandler = (notification, _) =>
                     notification is NatsJSLeadershipChangeNotification && !ending.IsCancellationRequested ? ending.CancelAsync() : Task.CompletedTask,
             };
