@@ -17,7 +17,6 @@ internal sealed record StreamFailover(TimeSpan Publisher, TimeSpan Consumer)
     /// <summary>Ends the server that leads the stream and its consumer, while the two others have a client each; then starts it again.</summary>
     public static async Task<StreamFailover> RunAsync(ChaosCluster cluster, Func<ClusterNode, Task> end, PullHabit habit)
     {
-        await cluster.RestoreAsync();
         var name = await AwaitLeaderAsync(cluster, $"STREAM.INFO.{Stream}");
         var (leader, others) = (cluster.Nodes.Single(node => node.Name == name), cluster.Nodes.Where(node => node.Name != name).ToList());
         await using var connection = await NatsConnection.ConnectAsync([others[0].Endpoint]);
@@ -39,6 +38,10 @@ internal sealed record StreamFailover(TimeSpan Publisher, TimeSpan Consumer)
         await FlowAsync();
         timer.Dispose();
         await publishing;
+
+        // The consumer's deletion needs a leader of the metadata, as this request does.
+        await cluster.RestoreAsync();
+        await AwaitLeaderAsync(cluster, $"CONSUMER.INFO.{Stream}.{consumer.Name}");
         return new(acks.Longest, consumer.Pauses.Longest);
 
         // A few acks and deliveries may have been on their way when the leader ended. Twenty in a row come from the next one.
