@@ -18,6 +18,9 @@ public readonly ref struct Record
     /// <summary>The whole record, as it lies in the batch.</summary>
     internal ReadOnlySpan<byte> Bytes => _bytes;
 
+    /// <summary>The bytes that it takes in its batch.</summary>
+    public int Length => _bytes.Length;
+
     /// <summary>Position in the channel, from 1; without meaning in a batch that no leader has stamped.</summary>
     public ulong Sequence { get; }
 

@@ -90,7 +90,7 @@ public sealed partial class ChannelPublisher
         {
             PublishVerdict? own = verdicts is [var next, ..] && next.Place == place ? next : null;
             verdicts = own is null ? verdicts : verdicts[1..];
-            if ((error ?? own) is not { IsStored: false, Reason: not PublishRefusal.Duplicate } verdict)
+            if ((own ?? error) is not { IsStored: false, Reason: not PublishRefusal.Duplicate } verdict)
             {
                 notes.NoteStored(this, messages.Current.Subject);
                 continue;

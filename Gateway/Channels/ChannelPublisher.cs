@@ -384,7 +384,7 @@ public sealed partial class ChannelPublisher(
     private void Answer(OpenBatch batch, InternalPublisher publisher)
     {
         var result = batch.Result!.Value;
-        PublishVerdict? error = result.Error is { } text ? Complete(Refusals.Read(text), result) : null;
+        PublishVerdict? error = result.Error is { } text ? Refusals.Read(text) with { IsInDoubt = result.IsInDoubt } : null;
         if (result.IsInDoubt && !_isInDoubt)
         {
             LogInDoubt(channel.Described);
@@ -397,7 +397,7 @@ public sealed partial class ChannelPublisher(
         }
 
         var (next, writer) = (result.FirstSequence, batch.Acks ?? acks);
-        ReadOnlySpan<PublishVerdict> verdicts = result is { NeverFits: true, Verdicts: [var only] } ? new[] { Complete(only, result) } : result.Verdicts;
+        ReadOnlySpan<PublishVerdict> verdicts = result.NeverFitting is { } places ? MarkNeverFitting(result.Verdicts, error, places) : result.Verdicts;
         var position = 0;
         var place = 0;
         for (var i = 0; i < batch.Senders.Count; i++)
@@ -493,15 +493,15 @@ public sealed partial class ChannelPublisher(
             PublishVerdict? verdict = refused is [var next, ..] && next.Place == place ? next : null;
             if (!ackInbox.IsEmpty)
             {
-                writer.Write(publisher, channel, ackInbox, messageId, sequence, error ?? verdict);
+                writer.Write(publisher, channel, ackInbox, messageId, sequence, verdict ?? error);
             }
-            else if ((error ?? verdict) is { IsStored: false, Reason: not PublishRefusal.Duplicate } unheard && unheardCount++ == 0)
+            else if ((verdict ?? error) is { IsStored: false, Reason: not PublishRefusal.Duplicate } unheard && unheardCount++ == 0)
             {
                 firstUnheard = unheard;
             }
 
             refused = verdict is null ? refused : refused[1..];
-            if (verdict is { IsStored: false, Reason: var reason })
+            if (error is null && verdict is { IsStored: false, Reason: var reason })
             {
                 Count(verdict.Value, isTold: !ackInbox.IsEmpty);
                 if (reason != PublishRefusal.Duplicate)
@@ -546,8 +546,10 @@ public sealed partial class ChannelPublisher(
         }
     }
 
-    private static PublishVerdict Complete(PublishVerdict verdict, in PublishResult result) =>
-        verdict with { IsInDoubt = result.IsInDoubt, NeverFits = result.NeverFits && RefusedPublish.LacksRoom(verdict) };
+    /// <summary>Marks the verdicts at these places. A batch that is refused as a whole gets verdicts for those alone.</summary>
+    private static PublishVerdict[] MarkNeverFitting(PublishVerdict[]? verdicts, PublishVerdict? error, int[] places) => error is { } whole
+        ? Array.ConvertAll(places, place => whole with { Place = place, NeverFits = true })
+        : Array.ConvertAll(verdicts ?? [], verdict => verdict with { NeverFits = Array.BinarySearch(places, verdict.Place) >= 0 });
 
     private static int CountBefore(ReadOnlySpan<PublishVerdict> verdicts, int place)
     {

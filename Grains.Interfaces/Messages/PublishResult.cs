@@ -23,8 +23,8 @@ public readonly record struct PublishResult(
     /// <summary>With <see cref="Refusals.LeadershipLost"/>: no leader has put the batch into its log. Released servers do not say that.</summary>
     [Id(4)] public bool IsUntaken { get; init; }
 
-    /// <summary>Whether the batch is one message that is larger than the whole limit of its stream, its account or the leader's server.</summary>
-    [Id(5)] public bool NeverFits { get; init; }
+    /// <summary>The places of the records of which <see cref="PublishVerdict.NeverFits"/> is true, in their order; null for none.</summary>
+    [Id(5)] public int[]? NeverFitting { get; init; }
 
     /// <summary>Whether the batch may be stored, now or later, although it has failed.</summary>
     public bool IsInDoubt => Error == Refusals.LeadershipLost && !IsUntaken;
@@ -48,7 +48,7 @@ public readonly record struct PublishVerdict(
     /// <summary>Whether the record may be stored all the same. Only the gateway that sent it knows of all its tries.</summary>
     [Id(4)] public bool IsInDoubt { get; init; }
 
-    /// <summary>Whether it has found no room, and would find none in an empty stream, account or server either.</summary>
+    /// <summary>Whether it has found no room, and waiting is no use: it is larger than a whole limit, or nothing leaves its full subject by itself.</summary>
     [Id(5)] public bool NeverFits { get; init; }
 }
 

@@ -102,25 +102,54 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
         return reason;
     }
 
-    /// <summary>Gives <c>PublishResult.NeverFits</c>. A sender that waits for room repeats its oldest message alone. A limit of 0 is no size.</summary>
-    public bool NeverFits(in RecordBatch batch, ReplicaUnavailability? refusal) => batch.Count == 1 && refusal switch
+    /// <summary>Gives <see cref="PublishResult.NeverFitting"/> for a batch that is refused as a whole.</summary>
+    public int[]? FindNeverFitting(in RecordBatch batch, ReplicaUnavailability refusal)
     {
-        null => channel.Stream is { DiscardsNew: true, MaxBytes: > 0 and var max } && Accounting.SizeOf(batch, channelNameBytes: 0) > max,
-        ReplicaUnavailability.ServerFull or ReplicaUnavailability.AccountFull =>
-            FillsWhole(batch, channel.Room.Limit) || FillsWhole(batch, channel.Quota?.Quota.MaxBytes),
-        _ => false,
-    };
+        if (refusal is not (ReplicaUnavailability.ServerFull or ReplicaUnavailability.AccountFull))
+        {
+            return null;
+        }
 
-    /// <summary>
-    /// Whether a device's message would wait for ever, since its subject is full and nothing leaves it by itself. Only the first of a run counts: the others
-    /// may be refused for an earlier one.
-    /// </summary>
-    public bool NeverGetsSubject(in RecordBatch batch)
+        var (place, found) = (0, default(List<int>));
+        foreach (var record in batch)
+        {
+            if (FillsWhole(record, channel.Room.Limit) || FillsWhole(record, channel.Quota?.Quota.MaxBytes))
+            {
+                (found ??= []).Add(place);
+            }
+
+            place++;
+        }
+
+        return found?.ToArray();
+    }
+
+    /// <summary>The same for a batch whose records were judged one by one. A limit of 0 is no size.</summary>
+    public int[]? FindNeverFitting(in RecordBatch batch, ReadOnlySpan<PublishVerdict> verdicts)
     {
-        var offset = 0;
-        return batch.Count == 1 && channel.Tail?.Stream is { Settings: { DiscardsNewPerSubject: true, Retention: StreamRetention.Limits } } stream
-            && batch.TryReadAt(ref offset, 0, out var only) && (only.Run & RunMark.Continues) == 0
-            && stream.SubjectOf(only) is var subject && stream.IsFull(subject) && !stream.Timers.MayExpire(subject);
+        if (channel.Stream is not { DiscardsNew: true } settings)
+        {
+            return null;
+        }
+
+        var (place, found, readBytes) = (0, default(List<int>), 0L);
+        foreach (var record in batch)
+        {
+            if (verdicts is [var verdict, ..] && verdict.Place == place)
+            {
+                verdicts = verdicts[1..];
+                if (verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject
+                    && ((settings.MaxBytes > 0 && Accounting.SizeOf(record, channelNameBytes: 0) > settings.MaxBytes)
+                        || (verdict.Reason == PublishRefusal.TooManyOfSubject && NeverGetsSubject(record, ref readBytes))))
+                {
+                    (found ??= []).Add(place);
+                }
+            }
+
+            place++;
+        }
+
+        return found?.ToArray();
     }
 
     /// <summary>
@@ -156,9 +185,18 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
         _orders.Clear();
     }
 
-    /// <summary>Whether a batch leaves too little of a limit for its sender's session. Other sessions may end, so they do not count.</summary>
-    private static bool FillsWhole(in RecordBatch batch, long? limit) =>
-        limit is > 0 and var bytes && batch.Bytes.Length > bytes - Math.Min(SessionBytes, bytes / 10);
+    /// <summary>Whether a message leaves too little of a limit for its sender's session. Other sessions may end, so they do not count.</summary>
+    private static bool FillsWhole(in Record record, long? limit) =>
+        limit is > 0 and var bytes && RecordBatch.HeaderLength + record.Length > bytes - Math.Min(SessionBytes, bytes / 10);
+
+    /// <summary>
+    /// Whether a device's message would wait for ever, since its subject is full and nothing leaves it by itself. Only the first of a run counts: the others
+    /// may be refused for an earlier one. During an upgrade there are no runs yet, and any message may be a device's.
+    /// </summary>
+    private bool NeverGetsSubject(in Record record, ref long readBytes) =>
+        (record.Run is { } run ? (run & RunMark.Continues) == 0 : services.Level.InForce < FormatLevels.RunMarks)
+        && channel.Tail?.Stream is { Settings: { DiscardsNewPerSubject: true, Retention: StreamRetention.Limits } } stream
+        && stream.SubjectOf(record) is var subject && stream.IsFull(subject) && !stream.Timers.MayExpire(subject, ref readBytes);
 
     /// <summary>
     /// Whether a batch is the delayed message of a NATS Streaming client, and would never be delivered here. Where acks remove messages it would be lost,

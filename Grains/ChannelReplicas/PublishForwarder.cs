@@ -103,7 +103,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
         Error = result.Error ?? string.Empty,
         Retry = (uint)result.Retry,
         IsUntaken = result.IsUntaken,
-        NeverFits = result.NeverFits,
+        NeverFitting = { result.NeverFitting ?? [] },
         Verdicts = result.Verdicts is { } verdicts ? UnsafeByteOperations.UnsafeWrap(VerdictCodec.Encode(verdicts)) : ByteString.Empty,
     };
 
@@ -113,7 +113,7 @@ internal sealed class PublishForwarder(TimeProvider time, PeerDirectory peers)
         {
             Verdicts = VerdictCodec.Decode(answer.Verdicts.Span),
             IsUntaken = answer.IsUntaken,
-            NeverFits = answer.NeverFits,
+            NeverFitting = answer.NeverFitting.Count > 0 ? [.. answer.NeverFitting] : null,
         };
 
     private Task<PublishResult> ForwardAsync(ChannelReplica channel, SiloNumber leader, BatchBytes batch)

@@ -20,8 +20,8 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
     /// <summary>Whether the batch is in the log, or repeats one that is on its way there.</summary>
     private bool _isTaken;
 
-    /// <inheritdoc cref="PublishResult.NeverFits"/>
-    private bool _neverFits;
+    /// <summary><see cref="PublishResult.NeverFitting"/> for a batch that is refused as a whole.</summary>
+    private int[]? _neverFitting;
 
     public Task<PublishResult> Applied => _applied.Task;
 
@@ -49,10 +49,9 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
 
     public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
     {
-        var refusal = channel.Publishes.Refuse(this);
-        _neverFits = channel.Publishes.NeverFits(Header, refusal);
-        if (refusal is { } reason)
+        if (channel.Publishes.Refuse(this) is { } reason)
         {
+            _neverFitting = channel.Publishes.FindNeverFitting(Header, reason);
             Fail(new ReplicaUnavailableException($"The {channel.Name.Described} takes no messages of clients: {reason}.") { Reason = reason });
             return false;
         }
@@ -78,9 +77,9 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
                 channel.Publishes.OnJudged(verdicts);
             }
 
-            var neverFits = _neverFits || (verdicts is [{ Reason: PublishRefusal.TooManyOfSubject }] && channel.Publishes.NeverGetsSubject(proposal.Header));
+            var neverFitting = verdicts is null ? null : channel.Publishes.FindNeverFitting(proposal.Header, verdicts);
             proposal._applied.TrySetResult(result is StoredBatch stored
-                ? new PublishResult(stored.FirstSequence, Error: null) { Verdicts = verdicts, NeverFits = neverFits }
+                ? new PublishResult(stored.FirstSequence, Error: null) { Verdicts = verdicts, NeverFitting = neverFitting }
                 : new PublishResult((ulong)result, Error: null));
         }
     }
@@ -104,7 +103,7 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
         for (var proposal = this; proposal is not null; proposal = proposal._attached)
         {
             var isUntaken = !proposal._isTaken && error == Refusals.LeadershipLost;
-            proposal._applied.TrySetResult(new PublishResult(0, error, RetryOf(reason)) { IsUntaken = isUntaken, NeverFits = _neverFits });
+            proposal._applied.TrySetResult(new PublishResult(0, error, RetryOf(reason)) { IsUntaken = isUntaken, NeverFitting = _neverFitting });
         }
     }
 

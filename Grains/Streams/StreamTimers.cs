@@ -19,6 +19,9 @@ internal sealed class StreamTimers(StreamTail stream)
     /// <summary>Most messages of each kind that are looked at in one turn, before other work gets to run.</summary>
     private const int MaxPerTurn = 10_000;
 
+    /// <summary>Most bytes that <see cref="MayExpire"/> reads in one turn. A message counts as at least its share of <see cref="MaxPerTurn"/>.</summary>
+    private const int MaxReadBytes = 16 << 20;
+
     private const int TargetBatchBytes = 256 * 1024;
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
@@ -69,9 +72,9 @@ internal sealed class StreamTimers(StreamTail stream)
 
     /// <summary>
     /// Whether a message of a subject will go by its age or its TTL. True in doubt. A publisher can ask with each message, so each call goes on where the last
-    /// one stopped.
+    /// one stopped. <paramref name="readBytes"/> adds up what the calls of one turn read.
     /// </summary>
-    public bool MayExpire(ReadOnlySpan<byte> subject)
+    public bool MayExpire(ReadOnlySpan<byte> subject, ref long readBytes)
     {
         var hasAge = Settings.MaxAge > TimeSpan.Zero;
         if (!Settings.AllowsTtl || (!hasAge && !_expiries.HasHeld(stream.Messages)))
@@ -83,10 +86,15 @@ internal sealed class StreamTimers(StreamTail stream)
         {
             stream.Subjects.TryFindOldest(subject, out var oldest, out _);
             var (filter, key) = (new SubjectFilter(subject.ToArray()), (oldest, hasAge));
-            for (var looks = 0; stream.Subjects.TryFindNext(filter, _staysTo.GetValueOrDefault(key), out var sequence); looks++)
+            while (stream.Subjects.TryFindNext(filter, _staysTo.GetValueOrDefault(key), out var sequence))
             {
-                if (looks == MaxPerTurn || !stream.Messages.TryRead(sequence, out var message)
-                    || (MessageTtl.Of(message.Headers) is { } life ? life != MessageTtl.Never : hasAge))
+                if (readBytes >= MaxReadBytes || !stream.Messages.TryRead(sequence, out var message))
+                {
+                    return true;
+                }
+
+                readBytes += Math.Max(message.Length, MaxReadBytes / MaxPerTurn);
+                if (MessageTtl.Of(message.Headers) is { } life ? life != MessageTtl.Never : hasAge)
                 {
                     return true;
                 }

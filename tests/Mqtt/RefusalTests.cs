@@ -113,32 +113,6 @@ public sealed class RefusalTests(SharedServer server)
         Assert.Equal(0x83, await device.ExpectAckAsync(PubAck, 1));
     }
 
-    [Fact]
-    public async Task A_full_subject_that_was_found_to_stay_full_waits_once_its_stream_has_an_age_limit()
-    {
-        await using var nats = await server.ConnectNatsAsync();
-        var jetStream = nats.CreateJetStreamContext();
-        StreamConfig settings = new(_name, [$"{_name}.*"])
-        {
-            Discard = StreamConfigDiscard.New,
-            DiscardNewPerSubject = true,
-            MaxMsgsPerSubject = 1,
-            AllowMsgTTL = true,
-        };
-        var stream = await jetStream.CreateStreamAsync(settings);
-        (await jetStream.PublishAsync($"{_name}.z", "leaves", headers: new NatsHeaders { ["Nats-TTL"] = "1h" })).EnsureSuccess();
-        using var device = await ConnectAsync(server.Port, Hello.Lasting(5));
-        await device.PublishAsync($"{_name}/a", "first");
-        await device.SendAsync(device.EncodePublish($"{_name}/a", "refused", qos: 1, 1));
-        Assert.Equal(0x83, await device.ExpectAckAsync(PubAck, 1));
-
-        await jetStream.UpdateStreamAsync(settings with { MaxAge = TimeSpan.FromHours(2) });
-        await device.SendAsync([.. device.EncodePublish($"{_name}/a", "waits", qos: 1, 2), .. device.EncodePublish($"{_name}/b", "behind", qos: 1, 3)]);
-        await device.PingAsync();
-        await stream.DeleteMessageAsync(new() { Seq = 2 });
-        Assert.Equal((0, 0), (await device.ExpectAckAsync(PubAck, 2), await device.ExpectAckAsync(PubAck, 3)));
-    }
-
     /// <summary>The pause before a further try is half a minute here, and a few of them are more than the test waits.</summary>
     [Fact]
     public async Task Messages_for_a_subject_that_stays_full_cause_no_pause_among_others()

@@ -49,7 +49,7 @@ public sealed class AwaitedReplies<TKey, TReply>
             _table._waiting.TryRemove(KeyValuePair.Create(_key, _reply));
             if (!_reply.TrySetCanceled())
             {
-                // The sender may have given up just before a failure. The runtime would report one that nobody has read as lost.
+                // The sender may have given up just before a failure. The runtime would report an unread one as lost.
                 _ = _reply.Task.Exception;
             }
         }

@@ -356,7 +356,7 @@ internal sealed class HeldBackPublishes(IHeldPublisher client, RefusalNotes clie
     /// <summary>Sends messages again, and removes those that need no further try.</summary>
     /// <param name="burst">The messages.</param>
     /// <param name="isOneEach">Whether each stream gets only its oldest one.</param>
-    /// <returns>Whether one has found no room among others. A stream tells only of a single message that it never will, so that try follows at once.</returns>
+    /// <returns>Whether one has found no room among others. It may be refused for one of those, so a try of its own follows at once.</returns>
     private async Task<bool> StoreAsync(List<Copy> burst, bool isOneEach)
     {
         var notes = _sender.Refusals!;

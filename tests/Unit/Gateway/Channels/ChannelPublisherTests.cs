@@ -148,6 +148,34 @@ public sealed class ChannelPublisherTests
         }
     }
 
+    /// <summary>A device notes its refusals; one in another region has an inbox, as a client of NATS has.</summary>
+    [Theory, InlineData(true), InlineData(false)]
+    public void MessagesThatNeverFit_AreToldSo_AndNoOthersOfTheirBatch(bool isRefusedWhole)
+    {
+        var (channel, backlog, inboxes, notes) = (new LocalChannel(), NewBacklog(), new NotedVerdicts(), new RefusalNotes { Ticket = 0 });
+        var publisher = new ChannelPublisher(
+            new ChannelName("foo"), ClientOf(channel), backlog, new InternalPublishers(new SubjectRouter()), inboxes, static _ => { }, NullLogger.Instance,
+            RecordEncryption.None);
+        var device = new StreamingConnection { Refusals = notes };
+        foreach (var sender in (StreamingConnection?[])[device, device, null, null])
+        {
+            sender?.OnPublishIssued(cost: 1);
+            Add(publisher, "a", sender);
+        }
+
+        publisher.Send();
+        channel.First.SetResult(new PublishResult(0, isRefusedWhole ? Refusals.ServerFull : null)
+        {
+            Verdicts = isRefusedWhole ? null : [.. Enumerable.Range(0, 4).Select(static place => new PublishVerdict(place, PublishRefusal.TooManyOfSubject))],
+            NeverFitting = [1, 2],
+        });
+
+        PublishVerdict[] verdicts = [.. notes.TakeAll()!.Select(static refused => refused.Verdict), .. inboxes.Verdicts];
+        Assert.Equal([false, true, true, false], verdicts.Select(static verdict => verdict.NeverFits));
+        Assert.All(verdicts, static verdict => Assert.True(RefusedPublish.LacksRoom(verdict)));
+        Assert.Equal(4, backlog.RefusedCount);
+    }
+
     /// <summary>The way to these channels, and to no grains.</summary>
     internal static ChannelClient ClientOf(IChannelPorts channels, TimeProvider? time = null) =>
         new(DispatchProxy.Create<IGrainFactory, NoGrains>(), channels, time ?? TimeProvider.System, NullLogger<ChannelClient>.Instance);
@@ -174,6 +202,15 @@ public sealed class ChannelPublisherTests
         byte[] payload = [2 << 3 | 2, (byte)guid.Length, .. System.Text.Encoding.ASCII.GetBytes(guid)];
         Assert.True(PubMsg.TryRead(payload, out var publish));
         Assert.True(publisher.TryAdd(sender ?? new StreamingConnection(), publish.Message, "_INBOX.acks"u8));
+    }
+
+    private sealed class NotedVerdicts : IPubAckWriter
+    {
+        public List<PublishVerdict> Verdicts { get; } = [];
+
+        public void Write(
+            InternalPublisher publisher, ChannelName channel, ReadOnlySpan<byte> ackInbox, ReadOnlySpan<byte> messageId, ulong sequence,
+            PublishVerdict? verdict) => Verdicts.Add(verdict!.Value);
     }
 
     /// <summary>A channel whose first call waits for the test, and whose later calls return at once.</summary>

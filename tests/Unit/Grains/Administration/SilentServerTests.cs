@@ -87,7 +87,7 @@ public sealed class SilentServerTests
             host, new ReplicaReader(host), new SiloCalls(host, grains, new FakeTimeProvider(), NullLogger<SiloCalls>.Instance),
             new SiloDirectory(new CurrentSilo()), NullLogger<ClusterAdministration>.Instance);
 
-        Task changing = Task.CompletedTask;
+        var changing = Task.CompletedTask;
         await MemoryCluster.InsistAsync(async () =>
         {
             changing = first == "remove" ? administration.RemoveAsync(other.Name, dryRun: false) : administration.DrainAsync(other.Name, dryRun: false);

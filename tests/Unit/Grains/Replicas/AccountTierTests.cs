@@ -30,7 +30,7 @@ public sealed class AccountTierTests : IStorageQuotas
         await MemoryCluster.UntilAsync(() => (leader = FindCopies(cluster).FirstOrDefault()) is not null);
         await MemoryCluster.InsistAsync(async () => await MemoryCluster.SendAsync(leader!) is { Error: Refusals.AccountFull });
 
-        Assert.False((await MemoryCluster.SendAsync(leader!)).NeverFits);
+        Assert.Null((await MemoryCluster.SendAsync(leader!)).NeverFitting);
 
         await MemoryCluster.InsistAsync(async () => (await host.UpdateStreamAsync(leader!.Stream! with { Replicas = 2 })).Error is null);
         await MemoryCluster.UntilAsync(() => FindCopies(cluster).Count(static copy => copy.Stream?.Replicas == 2) == 2);

@@ -104,10 +104,11 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
     public static Task<PublishResult> SendAsync(ChannelReplica channel) => SendAsync(channel, "subject"u8.ToArray(), [], "message"u8.ToArray());
 
-    public static async Task<PublishResult> SendAsync(ChannelReplica channel, byte[] subject, byte[] headers, byte[] payload)
+    /// <summary>Sends one batch, with a message for each payload.</summary>
+    public static async Task<PublishResult> SendAsync(ChannelReplica channel, byte[] subject, byte[] headers, params byte[][] payloads)
     {
         var batch = new RecordBatchBuilder(RecordEncryption.None);
-        batch.Add(NewRecord.Of(subject, [], [], headers, payload));
+        Array.ForEach(payloads, payload => batch.Add(NewRecord.Of(subject, [], [], headers, payload)));
         var published = ((IChannelPort)channel).Enqueue(new BatchBytes(batch.Build(0, 0)));
         channel.Run();
         var result = await published;

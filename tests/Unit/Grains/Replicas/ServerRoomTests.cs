@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.JetStream.Monitoring;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Monitoring;
 using Bayou.Links;
@@ -402,9 +403,57 @@ public sealed class ServerRoomTests
         await using var cluster = await StartAsync("S", static stream => stream);
         Assert.True(await IsStoredAsync(cluster, "S", "a", 500));
         cluster.Limits["s0"] = 1100;
-        var result = await MemoryCluster.SendAsync((await cluster.LeaderAsync("S"))["S"], "a"u8.ToArray(), [], new byte[bytes]);
+        var result = await MemoryCluster.SendAsync((await cluster.LeaderAsync("S"))["S"], "a"u8.ToArray(), [], [1], new byte[bytes], [2]);
         result = PublishForwarder.Decode(PublishForwarder.Encode(request: 1, result));
-        Assert.Equal((Refusals.ServerFull, neverFits), (result.Error, result.NeverFits));
+        Assert.Equal(Refusals.ServerFull, result.Error);
+        Assert.Equal(neverFits ? [1] : null, result.NeverFitting);
+    }
+
+    [Fact]
+    public async Task Refusal_NamesTheMessagesOfABatchThatAreLargerThanTheirStream()
+    {
+        await using var cluster = await StartAsync("S", static stream => stream with { DiscardsNew = true, MaxBytes = 1000 });
+        var result = await MemoryCluster.SendAsync((await cluster.LeaderAsync("S"))["S"], "a"u8.ToArray(), [], new byte[600], new byte[600], new byte[1200]);
+        Assert.Equal([1, 2], result.Verdicts!.Select(static verdict => verdict.Place));
+        Assert.Equal([2], result.NeverFitting!);
+    }
+
+    /// <summary>The cluster has no run marks yet, as during an upgrade. Each try reads 16 MiB of the subject, and doubts until it has read all.</summary>
+    [Theory, InlineData(1, false, 0), InlineData(20, false, 1), InlineData(20, true, null)]
+    public async Task Refusal_SaysThatASubjectStaysFull_OnceAllItsMessagesAreRead(int count, bool lastHasTtl, int? doubts)
+    {
+        await using var cluster = await StartAsync(
+            "S", stream => stream with { DiscardsNew = true, DiscardsNewPerSubject = true, MaxMessagesPerSubject = count, AllowsTtl = true });
+        var (leader, ttl) = ((await cluster.LeaderAsync("S"))["S"], "NATS/1.0\r\nNats-TTL: 1h\r\n\r\n"u8.ToArray());
+        await MemoryCluster.SendAsync(leader, "other"u8.ToArray(), ttl, [1]);
+        for (var i = 1; i <= count; i++)
+        {
+            await MemoryCluster.SendAsync(leader, "a"u8.ToArray(), i == count && lastHasTtl ? ttl : [], new byte[1 << 20]);
+        }
+
+        for (var i = 0; i < 3; i++)
+        {
+            var result = await MemoryCluster.SendAsync(leader, "a"u8.ToArray(), [], [1]);
+            Assert.Equal((PublishRefusal.TooManyOfSubject, i >= doubts), (Assert.Single(result.Verdicts!).Reason, result.NeverFitting is [0]));
+        }
+    }
+
+    [Fact]
+    public async Task WhatWasReadOfAFullSubject_HoldsNeitherForAnotherSubject_NorForANewAgeLimit()
+    {
+        await using var cluster = await StartAsync(
+            "S", static stream => stream with { DiscardsNew = true, DiscardsNewPerSubject = true, MaxMessagesPerSubject = 1, AllowsTtl = true });
+        var leader = (await cluster.LeaderAsync("S"))["S"];
+        await MemoryCluster.SendAsync(leader, "leaves"u8.ToArray(), "NATS/1.0\r\nNats-TTL: 1h\r\n\r\n"u8.ToArray(), [1]);
+        await MemoryCluster.SendAsync(leader, "stays"u8.ToArray(), [], [1]);
+        Assert.Equal((true, false), (await StaysFullAsync("stays"), await StaysFullAsync("leaves")));
+
+        var aged = leader.Stream! with { MaxAge = TimeSpan.FromHours(2) };
+        await MemoryCluster.InsistAsync(async () => (await cluster.Servers.First().Host.UpdateStreamAsync(aged)).Error is null);
+        await MemoryCluster.InsistAsync(async () => !await StaysFullAsync("stays"));
+
+        async Task<bool> StaysFullAsync(string subject) =>
+            (await MemoryCluster.SendAsync(leader, Encoding.ASCII.GetBytes(subject), [], [1])).NeverFitting is [0];
     }
 
     private static ServerReplicas ReplicasOf(MemoryCluster.Server server) => new(server.Host, () => server.Deliveries, new StreamingOptions());
