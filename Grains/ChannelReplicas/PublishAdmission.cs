@@ -110,10 +110,10 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
             return null;
         }
 
-        var (place, found) = (0, default(List<int>));
+        var (place, found, isAlone) = (0, default(List<int>), batch.Count == 1);
         foreach (var record in batch)
         {
-            if (FillsWhole(record, channel.Room.Limit) || FillsWhole(record, channel.Quota?.Quota.MaxBytes))
+            if (FillsWhole(record, channel.Room.Limit, isAlone) || FillsWhole(record, channel.Quota?.Quota.MaxBytes, isAlone))
             {
                 (found ??= []).Add(place);
             }
@@ -185,9 +185,12 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
         _orders.Clear();
     }
 
-    /// <summary>Whether a message leaves too little of a limit for its sender's session. Other sessions may end, so they do not count.</summary>
-    private static bool FillsWhole(in Record record, long? limit) =>
-        limit is > 0 and var bytes && RecordBatch.HeaderLength + record.Length > bytes - Math.Min(SessionBytes, bytes / 10);
+    /// <summary>
+    /// Whether a message leaves too little of a limit for its sender's session. Other sessions may end, so they do not count. One that was refused among
+    /// others may still fit alone, unless it exceeds the limit itself.
+    /// </summary>
+    private static bool FillsWhole(in Record record, long? limit, bool isAlone) =>
+        limit is > 0 and var bytes && RecordBatch.HeaderLength + record.Length > bytes - (isAlone ? Math.Min(SessionBytes, bytes / 10) : 0);
 
     /// <summary>
     /// Whether a device's message would wait for ever, since its subject is full and nothing leaves it by itself. Only the first of a run counts: the others

@@ -397,16 +397,18 @@ public sealed class ServerRoomTests
         Assert.True(await IsStoredAsync(cluster, Log, "a", 10));
     }
 
-    [Theory, InlineData(800, false), InlineData(950, true), InlineData(1100, true)]
-    public async Task Refusal_SaysWhetherTheMessageIsBeyondTheWholeLimit_AlsoToAnotherServer(int bytes, bool neverFits)
+    /// <summary>A message just below the limit may have been refused for the others of its batch.</summary>
+    [Theory, InlineData(800, true, false), InlineData(950, true, true), InlineData(950, false, false), InlineData(1100, false, true)]
+    public async Task Refusal_SaysWhetherTheMessageIsBeyondTheWholeLimit_AlsoToAnotherServer(int bytes, bool isAlone, bool neverFits)
     {
         await using var cluster = await StartAsync("S", static stream => stream);
         Assert.True(await IsStoredAsync(cluster, "S", "a", 500));
         cluster.Limits["s0"] = 1100;
-        var result = await MemoryCluster.SendAsync((await cluster.LeaderAsync("S"))["S"], "a"u8.ToArray(), [], [1], new byte[bytes], [2]);
+        byte[][] payloads = isAlone ? [new byte[bytes]] : [[1], new byte[bytes], [2]];
+        var result = await MemoryCluster.SendAsync((await cluster.LeaderAsync("S"))["S"], "a"u8.ToArray(), [], payloads);
         result = PublishForwarder.Decode(PublishForwarder.Encode(request: 1, result));
         Assert.Equal(Refusals.ServerFull, result.Error);
-        Assert.Equal(neverFits ? [1] : null, result.NeverFitting);
+        Assert.Equal(neverFits ? [payloads.Length / 2] : null, result.NeverFitting);
     }
 
     [Fact]
