@@ -13,7 +13,7 @@ readonly UNLIMITED='store_limits { max_msgs: 0, max_bytes: 0, max_channels: 0, m
 readonly CHANNELS="streaming { store: file, dir: data, $UNLIMITED }"
 readonly ROUTES='cluster { name: c, listen: @3#, routes: ["nats://@31", "nats://@32", "nats://@33"] }'
 shift 2
-(($# > 0)) || set -- streaming nats waiting neighbours mqtt postgres gateway order leaves size starts recovery backups
+(($# > 0)) || set -- disk streaming nats waiting neighbours mqtt postgres gateway order leaves size starts recovery backups
 declare -A pids=() programs=()
 trap 'stop; rm -rf "$WORK"' EXIT
 
@@ -95,6 +95,8 @@ cat >"$WORK/always" <<SCRIPT
 exec "$NATS" "\$@"
 SCRIPT
 chmod +x "$WORK/always"
+
+disk() { "$LOAD" disk "$WORK"; }
 
 find_leader() { for leader in 21 22 23; do shows $leader streaming/serverz '"Leader"' && return; done; }
 
@@ -182,6 +184,10 @@ mqtt() {
 in_database() { echo "streaming { store: sql, sql_options { driver: postgres, source: \"$1\" }, $UNLIMITED }"; }
 
 postgres() {
+  if [[ -z ${BAYOU_DATABASE:-} || -z ${STAN_DATABASE:-} ]]; then
+    say 'PostgreSQL is left out: set BAYOU_DATABASE and STAN_DATABASE'
+    return
+  fi
   fresh 'channels in PostgreSQL' "$(in_database "$BAYOU_DATABASE")" "$STAN" "$(in_database "$STAN_DATABASE")"
   soon shows 21 streaming/serverz STANDALONE
   compare 11 21 --warmup 2000 'stan-pub -d 1 vs stan-pub -n 20000' 'stan-pub --sync -d 1' 'stan-consume -d 1 vs stan-consume -n 12000' \

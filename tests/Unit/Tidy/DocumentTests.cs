@@ -46,8 +46,12 @@ public sealed partial class DocumentTests
     public void EveryWait_EndsWithAServer_OrSaysThatItGivesUp()
     {
         var lines = SourceTree.Files(".md").SelectMany(static document => SourceTree.Read(document).Split('\n').Select(line => $"{document}: {line}")).ToList();
-        Assert.All(lines.Where(static line => Has(line, "until ") && Has(line, "; do ")), static line => Assert.True(Has(line, "|| ! kill -0 "), line));
+        Assert.All(
+            lines.Where(static line => Has(line, "until ") && Has(line, "; do ")), static line => Assert.Matches(@"\|\| ! kill -0 |; do ready ", line));
         Assert.All(lines.Where(static line => Has(line, "--retry-all-errors")), static line => Assert.True(Has(line, "|| ! echo "), line));
+
+        // A rolling restart must not stop the next server when the last one has not come back.
+        Assert.All(lines, static line => Assert.DoesNotMatch(@"ready \d; stop", line));
 
         static bool Has(string line, string text) => line.Contains(text, StringComparison.Ordinal);
     }
