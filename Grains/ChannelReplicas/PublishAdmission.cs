@@ -86,8 +86,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     {
         var reason = channel.Tail!.IsMirror ? ReplicaUnavailability.Mirror
             : CannotDelay(proposal.Header) ? ReplicaUnavailability.NoDelays
-            : FindLackOfRoom(proposal.Header) is var lack && channel.Room.Takes(proposal.Header, lack, channel.Tail.Stream) ? null
-            : lack;
+            : TakeRoom(proposal.Header);
         if (reason is { } refusal)
         {
             channel.Tail.RefusedRuns?.Add(proposal.Header, Refusals.Read(proposal.ErrorOf(refusal)), channel.NowNanoseconds);
@@ -210,6 +209,24 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
         var offset = 0;
         return batch.TryReadAt(ref offset, 0, out var first) && MessageSchedule.IsDelayed(first) && batch.ProducerId != 0
             && (channel.Stream is not { AllowsSchedules: true } || channel.RemovesAcknowledged);
+    }
+
+    /// <summary>Why a batch has no room; null if it is taken.</summary>
+    private ReplicaUnavailability? TakeRoom(in RecordBatch batch)
+    {
+        var lack = FindLackOfRoom(batch);
+        if (!channel.Room.Takes(batch, lack, channel.Tail!.Stream))
+        {
+            return lack;
+        }
+
+        if (lack == ReplicaUnavailability.AccountFull)
+        {
+            // A reserve has taken it. Until its usage is read again, the account would show room for a small batch, and that would begin a new reserve.
+            channel.Quota!.Take(batch.Bytes.Length);
+        }
+
+        return null;
     }
 
     private ReplicaUnavailability? FindLackOfRoom(in RecordBatch batch) => services.Store.IsNearlyFull ? ReplicaUnavailability.DiskNearlyFull

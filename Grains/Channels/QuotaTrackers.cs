@@ -135,6 +135,15 @@ internal sealed class QuotaTracker(string account, Func<StorageQuota> quota, Lim
         return false;
     }
 
+    /// <summary>Takes bytes that are stored whether or not they are left.</summary>
+    public void Take(long bytes)
+    {
+        if (Interlocked.Read(ref _left) != Unlimited)
+        {
+            Interlocked.Add(ref _left, -bytes);
+        }
+    }
+
     /// <summary>Whether a channel with so many subscriptions, or consumers, may have one more.</summary>
     public bool AllowsConsumer(int count)
     {

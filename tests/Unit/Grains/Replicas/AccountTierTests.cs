@@ -69,7 +69,26 @@ public sealed class AccountTierTests : IStorageQuotas
         Assert.Equal("stream A/S has refused publishes in the last minute, since an account is at its limit", trouble.Problem);
     }
 
-    StorageQuota IStorageQuotas.Find(string account, int replicas, bool isInMemory) => new() { MaxBytes = replicas == 2 ? null : 0 };
+    /// <summary>A small session must not find the room that the account showed before the reserve was used, which would begin another reserve.</summary>
+    [Fact]
+    public async Task SessionsOfAFullAccount_GetOneReserve()
+    {
+        using var quotas = NewQuotas();
+        await using var cluster = await MemoryCluster.StartAsync(1, quotas: quotas);
+        var sessions = Stream with { Name = "B/$MQTT_sessions", Channel = "B/*$MQTT_sessions", Subjects = ["$MQTT.sessions"], MaxMessagesPerSubject = 1 };
+        var host = cluster.Servers.Single().Host;
+        await MemoryCluster.InsistAsync(async () => (await host.CreateStreamAsync(sessions)).Error is null);
+        await MemoryCluster.UntilAsync(() => host.FindChannel(new ChannelName(sessions.Channel)) is not null);
+        await MemoryCluster.InsistAsync(async () => await SaveAsync("session.a"u8.ToArray(), 600_000) is null);
+
+        Assert.Null(await SaveAsync("session.b"u8.ToArray(), 10));
+        Assert.Equal(Refusals.AccountFull, await SaveAsync("session.c"u8.ToArray(), 600_000));
+
+        async Task<string?> SaveAsync(byte[] subject, int bytes) =>
+            (await MemoryCluster.SendAsync(host.FindChannel(new ChannelName(sessions.Channel))!, subject, [], new byte[bytes])).Error;
+    }
+
+    StorageQuota IStorageQuotas.Find(string account, int replicas, bool isInMemory) => new() { MaxBytes = account == "B" ? 1000 : replicas == 2 ? null : 0 };
 
     private static IEnumerable<ChannelReplica> FindCopies(MemoryCluster cluster) =>
         cluster.Servers.Select(static server => server.Host.FindChannel(new ChannelName(Stream.Channel))).OfType<ChannelReplica>();
