@@ -7,32 +7,16 @@
 # A pair's ratio is the geometric mean of its turns. The file in RATIOS collects the pairs of several calls, and the regular
 # expression in ONLY picks scenarios. The servers first run those WARM (0) times without being counted.
 set -euo pipefail
-NEW=$(realpath "$1") OLD=$(realpath "$2") LOAD=$(realpath "$3") WORK=$(mktemp -d)
-readonly NEW OLD LOAD WORK RATIOS=${RATIOS:-$WORK/ratios}
+source "$(dirname "$0")/servers.sh"
+NEW=$(realpath "$1") OLD=$(realpath "$2") LOAD=$(realpath "$3")
+readonly NEW OLD LOAD RATIOS=${RATIOS:-$WORK/ratios}
 shift 3
 (($# > 0)) || set -- one three leaf regions
-pids=() monitors=()
-trap 'stop; rm -rf "$WORK"' EXIT
 
-stop() {
-  ((${#pids[@]} > 0)) || return 0
-  { kill -9 "${pids[@]}" && wait "${pids[@]}"; } 2>/dev/null || true
-  pids=() monitors=()
-  rm -rf "$WORK/servers"
-}
-
-# start <side> <number> <settings>. A port is 25, the side, its kind and the number; an @ in the settings stands for the address up to the side.
-start() {
-  local folder="$WORK/servers/$1-$2"
-  mkdir -p "$folder"
-  printf 'server_name: s%s\nlisten: 127.0.0.1:25%s1%s\nhttp: 127.0.0.1:25%s2%s\n%s\n' "$2" "$1" "$2" "$1" "$2" "${3//@/127.0.0.1:25$1}" >"$folder/conf"
-  (cd "$folder" && exec "${programs[$1]}" -c conf -l log) &
-  pids+=($!) monitors+=("25${1}2$2")
-}
-
-await() {
-  local port
-  for port in "${monitors[@]}"; do curl -fs -o /dev/null --retry 60 --retry-delay 1 --retry-all-errors "http://127.0.0.1:$port/healthz"; done
+# start_both <number> <settings>: starts that server on both sides.
+start_both() {
+  start "1$1" "${builds[1]}" "$2"
+  start "2$1" "${builds[2]}" "$2"
 }
 
 is_picked() { [[ $1 =~ ${ONLY:-.} ]]; }
@@ -54,10 +38,7 @@ compare() {
 order() { "$LOAD" order --server "nats://127.0.0.1:25${1}11" -n 50000 --rounds 1 --ordered-only --hold 0 | sed -n 's/^ordered//p' | tr -dc 0-9; }
 
 one() {
-  local side
-  for side in 1 2; do
-    start $side 1 'jetstream { store_dir: data }, mqtt { listen: @41 }, streaming { store_limits { max_msgs: 0, max_bytes: 0, max_channels: 0 } }'
-  done
+  start_both 1 'jetstream { store_dir: data }, mqtt { listen: @41 }, streaming { store_limits { max_msgs: 0, max_bytes: 0, max_channels: 0 } }'
   await
 }
 
@@ -76,12 +57,8 @@ load_one() {
 }
 
 three() {
-  local side number
-  for side in 1 2; do
-    for number in 1 2 3; do
-      start $side $number "jetstream { store_dir: data }, cluster { name: c, listen: @3$number, routes: [\"nats://@31\", \"nats://@32\", \"nats://@33\"] }"
-    done
-  done
+  local number
+  for number in 1 2 3; do start_both $number "jetstream { store_dir: data }, $ROUTES"; done
   await
 }
 
@@ -93,33 +70,28 @@ load_three() {
 }
 
 leaf() {
-  local side
-  for side in 1 2; do start $side 1 'leafnodes { listen: @51 }'; done
+  start_both 1 'leafnodes { listen: @51 }'
   await
-  for side in 1 2; do start $side 2 'streaming { cluster_id: leaf }, leafnodes { remotes: [{ url: "nats-leaf://@51" }] }'; done
+  start_both 2 'streaming { cluster_id: leaf }, leafnodes { remotes: [{ url: "nats-leaf://@51" }] }'
   await
 }
 
 load_leaf() { compare leaf 6 @12,@11 'pubsub -n 400000' 'request -n 1200'; }
 
 regions() {
-  local side number
-  for side in 1 2; do
-    for number in 1 2; do
-      start $side $number "gateway { name: r$number, listen: @3$number, gateways: [{ name: r1, url: \"nats://@31\" }, { name: r2, url: \"nats://@32\" }] }"
-    done
+  local number server
+  for number in 1 2; do
+    start_both $number 'gateway { name: r#, listen: @3#, gateways: [{ name: r1, url: "nats://@31" }, { name: r2, url: "nats://@32" }] }'
   done
   await
-  for number in "${monitors[@]}"; do
-    for _ in {1..300}; do [[ $(curl -fs "http://127.0.0.1:$number/gatewayz") == *'"cid"'* ]] && break || sleep 0.1; done
-  done
+  for server in "${!programs[@]}"; do soon shows "$server" gatewayz '"cid"'; done
 }
 
 load_regions() { compare regions 6 @11,@12 'pubsub -n 400000' 'request -n 1200'; }
 
 # The builds change sides, so that neither always starts or runs first.
 for ((pair = 1; pair <= ${PAIRS:-7}; pair++)); do
-  if ((pair % 2)); then programs=('' "$NEW" "$OLD") sign=1; else programs=('' "$OLD" "$NEW") sign=-1; fi
+  if ((pair % 2)); then builds=('' "$NEW" "$OLD") sign=1; else builds=('' "$OLD" "$NEW") sign=-1; fi
   for setup; do
     "$setup"
     for ((pass = 0; pass < ${WARM:-0}; pass++)); do record=/dev/null "load_$setup"; done

@@ -6,59 +6,14 @@
 # NATS_SERVER, STAN_SERVER and MOSQUITTO name the peers if they are not on the path. The part postgres needs two empty databases, as connection
 # strings in BAYOU_DATABASE and STAN_DATABASE. The second must have the tables of NATS Streaming.
 set -euo pipefail
-BAYOU=$(realpath "$1") LOAD=$(realpath "$2") WORK=$(mktemp -d)
-readonly BAYOU LOAD WORK NATS=${NATS_SERVER:-nats-server} STAN=${STAN_SERVER:-nats-streaming-server}
+source "$(dirname "$0")/servers.sh"
+BAYOU=$(realpath "$1") LOAD=$(realpath "$2")
+readonly BAYOU LOAD NATS=${NATS_SERVER:-nats-server} STAN=${STAN_SERVER:-nats-streaming-server}
 readonly STREAMS='jetstream { store_dir: data }' ALWAYS='jetstream { store_dir: data, sync_interval: always }'
 readonly UNLIMITED='store_limits { max_msgs: 0, max_bytes: 0, max_channels: 0, max_subs: 0 }'
 readonly CHANNELS="streaming { store: file, dir: data, $UNLIMITED }"
-readonly ROUTES='cluster { name: c, listen: @3#, routes: ["nats://@31", "nats://@32", "nats://@33"] }'
 shift 2
 (($# > 0)) || set -- disk streaming nats waiting neighbours mqtt postgres gateway order leaves size starts recovery backups
-declare -A pids=() programs=()
-trap 'stop; rm -rf "$WORK"' EXIT
-
-# Servers have a side, 1 or 2, and a number. A port is 25, the side, its kind and the number.
-address() { echo "127.0.0.1:25${1:0:1}${2:-1}${1:1}"; }
-
-# start <side and number> <program> <settings>. In the settings an @ stands for the address up to the side, and a # for the number.
-start() {
-  local settings=${3//@/127.0.0.1:25${1:0:1}}
-  mkdir -p "$WORK/servers/$1"
-  printf 'server_name: s%s\nlisten: %s\nhttp: %s\n%s\n' "$1" "$(address "$1")" "$(address "$1" 2)" "${settings//#/${1:1}}" >"$WORK/servers/$1/conf"
-  programs[$1]=$2
-  resume "$1"
-}
-
-resume() {
-  (cd "$WORK/servers/$1" && exec "${programs[$1]}" -c conf &>>log) &
-  pids[$1]=$!
-}
-
-end() { { kill "-$1" "${pids[$2]}" && wait "${pids[$2]}"; } 2>/dev/null || true; }
-
-stop() {
-  local server
-  for server in "${!pids[@]}"; do end KILL "$server"; done
-  pids=() programs=()
-  rm -rf "$WORK/servers"
-}
-
-# soon <command...>: repeats it for up to two minutes.
-soon() {
-  local deadline=$((SECONDS + 120))
-  until "$@"; do
-    ((SECONDS < deadline)) || { tail -n 5 "$WORK"/servers/*/log >&2 && return 1; }
-    sleep 0.02
-  done
-}
-
-# shows <server> <page> [text]
-shows() { [[ $(curl -fs "http://$(address "$1" 2)/$2" && echo ok) == *"${3:-}"*ok ]]; }
-
-await() {
-  local server
-  for server in "${!programs[@]}"; do soon shows "$server" healthz; done
-}
 
 say() { printf '\n## %s\n' "$*"; }
 
@@ -86,15 +41,7 @@ fresh() {
   await
 }
 
-table() { "$LOAD" table --bayou "$BAYOU" "$@" 2>/dev/null; }
-
-# The verb table writes the files of its servers itself, so this program adds the setting for nats-server.
-cat >"$WORK/always" <<SCRIPT
-#!/bin/sh
-[ "\$1" != -c ] || grep -q sync_interval "\$2" || sed -i 's/^jetstream {/& sync_interval: always,/' "\$2"
-exec "$NATS" "\$@"
-SCRIPT
-chmod +x "$WORK/always"
+table() { "$LOAD" table --bayou "$BAYOU" --peer "$NATS" "$@" 2>/dev/null; }
 
 disk() { "$LOAD" disk "$WORK"; }
 
@@ -137,16 +84,16 @@ nats() {
 waiting() {
   stop
   say 'waiting publishers and new servers'
-  table --peer "$NATS" --parts first three tmpfs --repeat 5
-  table --peer "$NATS" --parts one regions --repeat 3
+  table --parts first three tmpfs --repeat 5
+  table --parts one regions --repeat 3
   say 'the same with always'
-  table --peer "$WORK/always" --parts first three tmpfs one --repeat 3
+  table --always --parts first three tmpfs one --repeat 3
 }
 
 neighbours() {
   stop
   say neighbours
-  table --peer "$NATS" --parts neighbours --repeat 3 --seconds 5 --scale 0.25
+  table --parts neighbours --repeat 3 --seconds 5 --scale 0.25
 }
 
 # mosquitto <settings>: as server 22.
@@ -304,8 +251,8 @@ recovery() {
   local number leader
   stop
   say 'recovery, then the same with always'
-  table --peer "$NATS" --parts copy start --scale 0.25
-  table --peer "$WORK/always" --parts copy start --scale 0.25
+  table --parts copy start --scale 0.25
+  table --always --parts copy start --scale 0.25
   fresh '10,000,000 messages with ids, from a start after SIGKILL' "$STREAMS"
   add_stream '"num_replicas":1'
   pour 10000000 'Nats-Msg-Id: %d'

@@ -45,9 +45,9 @@ public sealed record NeighbourRow(string Name, string Title, int Replicas, Func<
         new(crew, new JetStreamSettings("file", servers.Count, MaxInFlight: 128, IsPull: false, PullBatch: 0, IsCompressed: false));
 
     /// <summary>Measures the small stream for as long as the neighbour works, and adds how much that did.</summary>
-    public RunResult Run(string program, TimeSpan duration, double scale)
+    public RunResult Run(MeasuredProgram program, TimeSpan duration, double scale)
     {
-        using var servers = Servers.Start(program, Replicas, jetStream: "sync_interval: always");
+        using var servers = Servers.Start(program with { AlwaysSyncs = true }, Replicas);
         if (Replicas > 1)
         {
             Recovery.AwaitPlacement(servers);

@@ -10,7 +10,7 @@ public static class NeighbourTable
     private static readonly string[] Counts = ["refused", "repeated", "unanswered", NeighbourRow.WarmedBy];
 
     /// <summary>Measures the named rows, and the rows without a neighbour that they are held against.</summary>
-    public static void Measure(Scoreboard board, (string Bayou, string Peer) programs, string[] names, TimeSpan duration, double scale)
+    public static void Measure(Scoreboard board, (MeasuredProgram Bayou, MeasuredProgram Peer) programs, string[] names, TimeSpan duration, double scale)
     {
         var picked = NeighbourRow.All.Where(row => names.Contains(row.Name)).ToList();
         var table = new Table(["times in us", "", .. Times, .. Tails.Select(static tail => $"{tail} / alone"), .. Counts, "neighbour"]);

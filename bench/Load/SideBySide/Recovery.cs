@@ -20,7 +20,7 @@ public static class Recovery
     public static void AwaitPublish(Servers servers, string subject) => AskAll(servers, [(subject, "probe")]);
 
     /// <summary>Seconds from the start of a server without data until it has its copy of a stream.</summary>
-    public static double TimeCopy(string program, long bytes)
+    public static double TimeCopy(MeasuredProgram program, long bytes)
     {
         using var servers = Servers.Start(program, count: 3);
         AskAll(servers, [("$JS.API.STREAM.CREATE.large", """{"name":"large","num_replicas":3}""")]);
@@ -50,7 +50,7 @@ public static class Recovery
     }
 
     /// <summary>Seconds from the start of all servers until the consumer of every stream answers.</summary>
-    public static double TimeStart(string program, int streams)
+    public static double TimeStart(MeasuredProgram program, int streams)
     {
         using var servers = Servers.Start(program, count: 3);
         string[] names = [.. Enumerable.Range(0, streams).Select(static number => $"s{number}")];

@@ -23,12 +23,13 @@ public sealed partial class Servers : IDisposable
     private readonly string _program;
     private readonly bool _areRegions;
 
-    private Servers(string program, int count, string settings, string jetStream, bool areRegions, string? parent = null)
+    private Servers(MeasuredProgram program, int count, string settings, bool areRegions, string? parent = null)
     {
         _areRegions = areRegions;
         _folder = Directory.CreateDirectory(Path.Combine(parent ?? Path.GetTempPath(), $"bayou-load-{UniqueName.Token()}")).FullName;
-        (_program, _processes) = (program, new Process?[count]);
+        (_program, _processes) = (program.Path, new Process?[count]);
         _ports = [.. FindPorts(3 * count).Chunk(3).Select(static ports => (ports[0], ports[1], ports[2]))];
+        var sync = program.AlwaysSyncs ? ", sync_interval: always" : "";
         var routes = string.Join(", ", _ports.Select(static ports => $"\"nats://127.0.0.1:{ports.Route}\""));
         var regions = string.Join(", ", _ports.Select(static (ports, server) => $"{{ name: r{server}, url: \"nats://127.0.0.1:{ports.Route}\" }}"));
         foreach (var (server, ports) in _ports.Index())
@@ -41,7 +42,7 @@ public sealed partial class Servers : IDisposable
                 listen: "127.0.0.1:{{ports.Client}}"
                 http: "127.0.0.1:{{ports.Monitoring}}"
                 log_file: "{{PathOf(server, "log")}}"
-                {{(areRegions ? "" : $"jetstream {{ store_dir: \"{PathOf(server, "data")}\"\n{jetStream} }}")}}
+                {{(areRegions ? "" : $"jetstream {{ store_dir: \"{PathOf(server, "data")}\"{sync} }}")}}
                 {{others}}
                 {{settings}}
                 """);
@@ -59,11 +60,11 @@ public sealed partial class Servers : IDisposable
     public RunContext Context => new(Url, Processes, new ProgressLine(true)) { Others = _areRegions ? [Urls[^1]] : [] };
 
     /// <summary>Starts the servers, and waits until all are healthy. Their folder is in <paramref name="parent"/>, or in that for temporary files.</summary>
-    public static Servers Start(string program, int count = 1, string settings = "", string jetStream = "", string? parent = null) =>
-        Start(new Servers(program, count, settings, jetStream, areRegions: false, parent));
+    public static Servers Start(MeasuredProgram program, int count = 1, string settings = "", string? parent = null) =>
+        Start(new Servers(program, count, settings, areRegions: false, parent));
 
     /// <summary>Starts a super-cluster of two single servers without JetStream, and waits until each has its line to the other.</summary>
-    public static Servers StartRegions(string program) => Start(new Servers(program, count: 2, settings: "", jetStream: "", areRegions: true));
+    public static Servers StartRegions(MeasuredProgram program) => Start(new Servers(program, count: 2, settings: "", areRegions: true));
 
     private static Servers Start(Servers servers)
     {

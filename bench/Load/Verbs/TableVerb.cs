@@ -26,6 +26,7 @@ public sealed partial class TableVerb
         DefaultValueFactory = _ => Environment.GetEnvironmentVariable("BAYOU_NATS_SERVER") is { Length: > 0 } named ? named : "nats-server",
     };
 
+    private readonly Option<bool> _always = new("--always") { Description = "Give the peer sync_interval: always" };
     private readonly Option<string?> _nats = new("--nats") { Description = "The nats command, for its benchmark" };
     private readonly Option<FileInfo?> _archive = new("--archive") { Description = "The archive of a release, for its size" };
     private readonly Option<string> _tmpfs = new("--tmpfs") { Description = "A folder in memory, for that part", DefaultValueFactory = _ => "/dev/shm" };
@@ -46,8 +47,8 @@ public sealed partial class TableVerb
         var verb = new TableVerb();
         var command = new Command("table", "Start Bayou and nats-server, and print waiting publishers, memory, starts and neighbours side by side")
         {
-            verb._bayou, verb._peer, verb._nats, verb._archive, verb._tmpfs, verb._pairs, verb._scale, verb._parts.AcceptOnlyFromAmong(AllParts),
-            verb._rows.AcceptOnlyFromAmong(AllRows), verb._seconds,
+            verb._bayou, verb._peer, verb._always, verb._nats, verb._archive, verb._tmpfs, verb._pairs, verb._scale,
+            verb._parts.AcceptOnlyFromAmong(AllParts), verb._rows.AcceptOnlyFromAmong(AllRows), verb._seconds,
         };
         command.SetAction(verb.Execute);
         return command;
@@ -70,7 +71,7 @@ public sealed partial class TableVerb
     [GeneratedRegex(@"(?<rate>[\d,]+) msgs/sec", RegexOptions.ExplicitCapture, matchTimeoutMilliseconds: 1000)]
     private static partial Regex BenchRate { get; }
 
-    private static void MeasureOne(Scoreboard board, (string Bayou, string Peer) programs, string? nats)
+    private static void MeasureOne(Scoreboard board, (MeasuredProgram Bayou, MeasuredProgram Peer) programs, string? nats)
     {
         using Servers bayou = Servers.Start(programs.Bayou), peer = Servers.Start(programs.Peer);
         AddMemory("idle memory, 20 s after the start, MiB", TimeSpan.FromSeconds(20), 80);
@@ -105,7 +106,7 @@ public sealed partial class TableVerb
         }
     }
 
-    private static void MeasureRegions(Scoreboard board, (string Bayou, string Peer) programs)
+    private static void MeasureRegions(Scoreboard board, (MeasuredProgram Bayou, MeasuredProgram Peer) programs)
     {
         using Servers bayou = Servers.StartRegions(programs.Bayou), peer = Servers.StartRegions(programs.Peer);
         foreach (var scenario in (string[])["pubsub -n 2000000 -s 16", "pubsub -n 250000 -s 1024", "request -n 10000"])
@@ -114,7 +115,7 @@ public sealed partial class TableVerb
         }
     }
 
-    private static void MeasureFirstRequests(Scoreboard board, (string Bayou, string Peer) programs)
+    private static void MeasureFirstRequests(Scoreboard board, (MeasuredProgram Bayou, MeasuredProgram Peer) programs)
     {
         var runs = board.InTurn(programs, static program =>
         {
@@ -125,7 +126,7 @@ public sealed partial class TableVerb
         board.AddFigure("slowest of the first requests, ms", bayou, peer, AtMost(25));
     }
 
-    private static void MeasureHundred(Scoreboard board, (string Bayou, string Peer) programs)
+    private static void MeasureHundred(Scoreboard board, (MeasuredProgram Bayou, MeasuredProgram Peer) programs)
     {
         var runs = board.InTurn(programs, static program =>
         {
@@ -135,7 +136,7 @@ public sealed partial class TableVerb
         board.AddRatio("just started, a hundred waiting publishers, msg/s", runs, RateOf, AtLeast(1.1));
     }
 
-    private static void MeasureThree(Scoreboard board, (string Bayou, string Peer) programs)
+    private static void MeasureThree(Scoreboard board, (MeasuredProgram Bayou, MeasuredProgram Peer) programs)
     {
         var runs = board.InTurn(programs, static program =>
         {
@@ -148,7 +149,7 @@ public sealed partial class TableVerb
     }
 
     /// <summary>The same where a sync costs nothing, so that only the processors count.</summary>
-    private static void MeasureThreeInMemory(Scoreboard board, (string Bayou, string Peer) programs, string tmpfs)
+    private static void MeasureThreeInMemory(Scoreboard board, (MeasuredProgram Bayou, MeasuredProgram Peer) programs, string tmpfs)
     {
         var runs = board.InTurn(programs, program =>
         {
@@ -167,7 +168,7 @@ public sealed partial class TableVerb
     }
 
     /// <summary>As <c>connect</c> does it: clients with 1,000 subscriptions each, and ten subscriptions on each channel.</summary>
-    private static void MeasureSubscriptions(Scoreboard board, string program, int count)
+    private static void MeasureSubscriptions(Scoreboard board, MeasuredProgram program, int count)
     {
         using var servers = Servers.Start(program, settings: "streaming { cluster_id: load, store_limits { max_channels: 0 } }");
         var (before, sessions, inbox) = (servers.Processes.PrivateBytes(), new List<StanSession>(), UniqueName.Inbox());
@@ -191,9 +192,11 @@ public sealed partial class TableVerb
     private int Execute(ParseResult parse)
     {
         var (board, scale) = (new Scoreboard(Math.Max(1, parse.GetValue(_pairs))), parse.GetValue(_scale));
-        var programs = (Bayou: parse.GetRequiredValue(_bayou), Peer: parse.GetRequiredValue(_peer));
+        var programs = (
+            Bayou: new MeasuredProgram(parse.GetRequiredValue(_bayou)),
+            Peer: new MeasuredProgram(parse.GetRequiredValue(_peer), parse.GetValue(_always)));
         var (bytes, streams) = ((long)(scale * (1 << 30)), (int)(scale * 2000));
-        Console.Out.WriteLine($"The peer is {ReadOutput(programs.Peer, "-v").Trim()}.");
+        Console.Out.WriteLine($"The peer is {ReadOutput(programs.Peer.Path, "-v").Trim()}.");
         foreach (var part in parse.GetRequiredValue(_parts))
         {
             switch (part)
@@ -231,7 +234,7 @@ public sealed partial class TableVerb
 
         if (parse.GetValue(_archive) is { } archive)
         {
-            if (new FileInfo(programs.Bayou) is { Exists: true, LinkTarget: null } file)
+            if (new FileInfo(programs.Bayou.Path) is { Exists: true, LinkTarget: null } file)
             {
                 board.AddFigure("the program, MB", file.Length / 1e6, peer: null, AtMost(251));
             }
@@ -246,7 +249,7 @@ public sealed partial class TableVerb
         board.Print(Console.Out);
         return 0;
 
-        void AddOnce(string name, Func<string, double> time) =>
+        void AddOnce(string name, Func<MeasuredProgram, double> time) =>
             board.AddRatio(name, [(time(programs.Bayou), time(programs.Peer))], static seconds => seconds, AtMost(1));
     }
 }

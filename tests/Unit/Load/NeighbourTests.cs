@@ -16,7 +16,7 @@ public sealed class NeighbourTests
 
         // The row blocks for seconds, and other tests need the pool.
         var result = await Task.Factory.StartNew(
-            () => alone.Run(ServerProgram.Path, TimeSpan.FromSeconds(1), scale: 1),
+            () => alone.Run(new MeasuredProgram(ServerProgram.Path), TimeSpan.FromSeconds(1), scale: 1),
             TestContext.Current.CancellationToken, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
         Assert.InRange(result[NeighbourRow.WarmedBy], 10, double.MaxValue);
