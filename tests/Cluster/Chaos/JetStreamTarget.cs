@@ -90,10 +90,7 @@ internal sealed class JetStreamTarget(string name, string program, string settin
                 return true;
             }
 
-            // Before 2.11, nats-server refuses a request that names the next leader.
-            var subject = "STREAM.LEADER.STEPDOWN." + stream;
-            using var answer = await StreamApi.TryAskAsync(connection, subject, new { placement = new { preferred = _nodes[server] } });
-            using var plain = answer is not null && StreamApi.ErrorOf(answer) is not null ? await StreamApi.TryAskAsync(connection, subject, null) : null;
+            await StreamApi.StepDownAsync(connection, "STREAM.LEADER.STEPDOWN." + stream, _nodes[server]);
         }
 
         return false;

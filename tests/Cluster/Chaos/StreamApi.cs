@@ -72,6 +72,13 @@ internal static class StreamApi
         }
     }
 
+    /// <summary>Asks a leader to hand over to a server. Before 2.11, nats-server refuses a request that names one, and is then asked without.</summary>
+    public static async Task StepDownAsync(NatsConnection connection, string subject, string preferred)
+    {
+        using var answer = await TryAskAsync(connection, subject, new { placement = new { preferred } });
+        using var plain = answer is not null && ErrorOf(answer) is not null ? await TryAskAsync(connection, subject, request: null) : null;
+    }
+
     /// <summary>Newest message of a subject, with the sequence 0 for none; null without an answer.</summary>
     public static async Task<(ulong Sequence, byte[] Payload)?> ReadLastAsync(NatsConnection connection, string stream, string subject)
     {

@@ -12,7 +12,7 @@ internal enum PullHabit
     /// <summary>As NATS.Net does by default: after two missed heartbeats of 15 seconds.</summary>
     Default,
 
-    /// <summary>When it is told of a new leader, or has missed two heartbeats of a second. nats-server sends no such notice after a kill.</summary>
+    /// <summary>When it is told of a new leader, or has missed two heartbeats of a second.</summary>
     Prompt,
 }
 

@@ -68,8 +68,7 @@ internal sealed record StreamFailover(TimeSpan Publisher, TimeSpan Consumer)
         using var timeout = new CancellationTokenSource(Timeouts.Long);
         while (await AwaitLeaderAsync(cluster, $"CONSUMER.INFO.{Stream}.{consumer}") != server)
         {
-            using var _ = await StreamApi.TryAskAsync(
-                connection, $"CONSUMER.LEADER.STEPDOWN.{Stream}.{consumer}", new { placement = new { preferred = server } });
+            await StreamApi.StepDownAsync(connection, $"CONSUMER.LEADER.STEPDOWN.{Stream}.{consumer}", server);
             await Task.Delay(LeaderPause, timeout.Token);
         }
     }
