@@ -138,7 +138,7 @@ internal sealed partial class MqttGateway(MqttAccounts accounts, AccountTable ta
         }
     }
 
-    private static bool AsksToRetain(ReadOnlySpan<byte> headers) => MqttHeaders.IsRetained(headers) && HeaderBlock.Find(headers, MqttHeaders.Pub).IsEmpty;
+    private static bool AsksToRetain(ReadOnlySpan<byte> headers) => MqttRetainHeader.IsSet(headers) && HeaderBlock.Find(headers, MqttHeaders.Pub).IsEmpty;
 
     private bool HasJustTried(Account account) => _tried.TryGetValue(account, out var at) && time.GetElapsedTime(at) < CreationPause;
 

@@ -313,7 +313,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     void IReplicatedStateMachine.OnApplied()
     {
         Committed.Update(_machine);
-        Room.OnApplied(TakenBytes);
+        Room.OnApplied(TakenBytes, IsLeading);
         _matches?.Tell();
 
         // Only now that readers see the messages, since a subscriber may ask for the one that it is told of.

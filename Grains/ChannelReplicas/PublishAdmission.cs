@@ -109,10 +109,11 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
             return null;
         }
 
-        var (place, found, isAlone) = (0, default(List<int>), batch.Count == 1);
+        var (place, found, isAlone, quota) = (0, default(List<int>), batch.Count == 1, channel.Quota?.Quota);
         foreach (var record in batch)
         {
-            if (FillsWhole(record, channel.Room.Limit, isAlone) || FillsWhole(record, channel.Quota?.Quota.MaxBytes, isAlone))
+            var (onServer, inAccount) = !SharesRoomWithRetained(record) ? (1, 1) : (2, 1 + (quota?.IsOfTier == true ? 1 : channel.Stream!.Replicas));
+            if (FillsWhole(record, onServer, channel.Room.Limit, isAlone) || FillsWhole(record, inAccount, quota?.MaxBytes, isAlone))
             {
                 (found ??= []).Add(place);
             }
@@ -124,20 +125,21 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     }
 
     /// <summary>The same for a batch whose records were judged one by one. A limit of 0 is no size.</summary>
-    public int[]? FindNeverFitting(in RecordBatch batch, ReadOnlySpan<PublishVerdict> verdicts)
+    public int[]? FindNeverFitting(in RecordBatch batch, PublishVerdict[] verdicts)
     {
-        if (channel.Stream is not { DiscardsNew: true } settings)
+        if (channel.Stream is not { DiscardsNew: true } settings || !Array.Exists(verdicts, IsForLimit))
         {
             return null;
         }
 
         var (place, found, readBytes) = (0, default(List<int>), 0L);
+        var rest = verdicts.AsSpan();
         foreach (var record in batch)
         {
-            if (verdicts is [var verdict, ..] && verdict.Place == place)
+            if (rest is [var verdict, ..] && verdict.Place == place)
             {
-                verdicts = verdicts[1..];
-                if (verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject
+                rest = rest[1..];
+                if (IsForLimit(verdict)
                     && ((settings.MaxBytes > 0 && Accounting.SizeOf(record, channelNameBytes: 0) > settings.MaxBytes)
                         || (verdict.Reason == PublishRefusal.TooManyOfSubject && NeverGetsSubject(record, ref readBytes))))
                 {
@@ -184,12 +186,19 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
         _orders.Clear();
     }
 
+    private static bool IsForLimit(PublishVerdict verdict) =>
+        verdict.Reason is PublishRefusal.TooManyMessages or PublishRefusal.TooManyBytes or PublishRefusal.TooManyOfSubject;
+
     /// <summary>
-    /// Whether a message leaves too little of a limit for its sender's session. Other sessions may end, so they do not count. One that was refused among
-    /// others may still fit alone, unless it exceeds the limit itself.
+    /// Whether the copies of a message leave too little of a limit for its sender's session. Other sessions may end, so they do not count. One that was
+    /// refused among others may still fit alone, unless it exceeds the limit itself.
     /// </summary>
-    private static bool FillsWhole(in Record record, long? limit, bool isAlone) =>
-        limit is > 0 and var bytes && RecordBatch.HeaderLength + record.Length > bytes - (isAlone ? Math.Min(SessionBytes, bytes / 10) : 0);
+    private static bool FillsWhole(in Record record, long copies, long? limit, bool isAlone) =>
+        limit is > 0 and var bytes && copies * (RecordBatch.HeaderLength + record.Length) > bytes - (isAlone ? Math.Min(SessionBytes, bytes / 10) : 0);
+
+    /// <summary>Whether a message is also a retained value of MQTT. That is stored first, in files, and stays while this copy waits.</summary>
+    private bool SharesRoomWithRetained(in Record record) =>
+        MqttRetainHeader.IsSet(record.Headers) && channel.Stream is { } stream && !stream.IsInMemory() && ServerStreams.FindRetainedPrefix(stream) is null;
 
     /// <summary>
     /// Whether a device's message would wait for ever, since its subject is full and nothing leaves it by itself. Only the first of a run counts: the others

@@ -123,10 +123,13 @@ internal sealed class ServerRoom
         }
 
         /// <summary>The same when the replica has applied entries. It may go on without a snapshot, as when its other servers are lost.</summary>
-        public void OnApplied(ulong bytes)
+        public void OnApplied(ulong bytes, bool isLeading)
         {
             Set(bytes);
             _awaitsRoom = false;
+
+            // Another leader may have found room meanwhile, and what it has stored is no part of this server's reserve.
+            _bytesWhenFull = isLeading ? _bytesWhenFull : null;
         }
 
         /// <summary>Counts the bytes of a snapshot until the next <see cref="Set"/>, so that no other stream takes their room. False without room.</summary>

@@ -224,6 +224,20 @@ public sealed class OwnStreamTests(SharedServer server)
         Assert.Equal("next"u8.ToArray(), (await stream.GetAsync(new() { Seq = 1 })).Message.Data.ToArray());
     }
 
+    /// <summary>Its retained value is stored first, and takes the room for which its other copies would wait.</summary>
+    [Theory, Trait("Stage", "extended")]
+    [InlineData("no_auth_user: a, accounts { A { jetstream { max_file: 100000 }, users: [ { user: a, password: a } ] } }")]
+    [InlineData("jetstream { max_file_store: 100000 }")]
+    public async Task A_retained_message_that_fits_only_once_holds_up_no_other(string limit)
+    {
+        await using var small = new MqttServer { More = limit };
+        await using var nats = await small.ConnectNatsAsync();
+        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig("T", ["t"]));
+        using var device = await ConnectAsync(small.Port, Hello.Lasting(5));
+        Assert.Equal((0x83, 0), (await device.PublishAsync("t", new string('x', 60_000), retain: true), await device.PublishAsync("t", "next")));
+        Assert.Equal("next"u8.ToArray(), (await stream.GetAsync(new() { Seq = 1 })).Message.Data.ToArray());
+    }
+
     [Fact, Trait("Stage", "extended")]
     public async Task A_message_and_a_will_expire_while_they_wait_for_room()
     {

@@ -44,7 +44,7 @@ internal sealed partial class MqttConnection
 
         if (!record.ReadsLog || !IsInLog(message))
         {
-            var isRetained = record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers);
+            var isRetained = record.RetainAsPublished && MqttRetainHeader.IsSet(message.Headers);
             return _isVersion5 ? PassAnswerable(message, isRetained, record.Identifier)
                 : subscription.QueueGroup is null && _session!.SubscriptionCount > 1 && IsPassedByOlder(record, message) ? AppendResult.Refused
                 : _output!.Pass(message, isRetained, record.Identifier);

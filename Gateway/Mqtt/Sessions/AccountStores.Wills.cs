@@ -23,7 +23,7 @@ internal sealed partial class AccountStores
     /// <returns>The will with the copies that wait for room, or still taken if a store has failed; null if it is done with.</returns>
     public async Task<WillRecord?> PublishAsync(WillRecord will, long epoch, bool isRepeated = false)
     {
-        var retains = MqttHeaders.IsRetained(will.Headers);
+        var retains = MqttRetainHeader.IsSet(will.Headers);
         if (retains && (isRepeated || will.Owed is not null))
         {
             // The device may be back under another client id. But an earlier try may also have stored this very will, and not its other copy.

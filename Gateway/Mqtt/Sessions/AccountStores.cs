@@ -143,10 +143,10 @@ internal sealed partial class AccountStores : IInternalSubscriber
         added.WriteHeader(MqttHeaders.Pub, [(byte)('0' + Math.Min(subscription.Qos, MqttHeaders.ReadQos(message.Headers)))]);
         added.WriteHeader(MqttHeaders.Subject, message.Subject);
         added.WriteHeader(MqttHeaders.Identifier, Encoding.ASCII.GetBytes($"{subscription.Identifier}"));
-        added.WriteHeader(MqttHeaders.Retain, subscription.RetainAsPublished && MqttHeaders.IsRetained(message.Headers) ? "1"u8 : "0"u8);
+        added.WriteHeader(MqttHeaders.Retain, subscription.RetainAsPublished && MqttRetainHeader.IsSet(message.Headers) ? "1"u8 : "0"u8);
         return HeaderBlock.Rewrite(
             MqttHeaders.ToStored(message.Headers, message.ReplyTo), added.WrittenSpan,
-            MqttQosHeader.Start, "Nmqtt-Subject:", "Nmqtt-Identifier:", MqttHeaders.RetainStart, MqttRunHeader.Start);
+            MqttQosHeader.Start, "Nmqtt-Subject:", "Nmqtt-Identifier:", MqttRetainHeader.Start, MqttRunHeader.Start);
     }
 
     /// <summary>Takes the copy of another system. Its reply subject is for that system's own stream.</summary>

@@ -729,7 +729,7 @@ internal sealed partial class Session : ILogReader
             var copy = found is null ? null : FindCopy(found, identifier);
             copy ??= found = new Waiting(message, isInbox ? HeaderBlock.Find(headers, MqttHeaders.Subject).ToArray() : subject);
             copy.Qos = Math.Max(copy.Qos, Math.Min(record.Qos, MqttHeaders.ReadSentQos(headers)));
-            copy.ShowsRetain |= (record.RetainAsPublished || isInbox) && MqttHeaders.IsRetained(headers);
+            copy.ShowsRetain |= (record.RetainAsPublished || isInbox) && MqttRetainHeader.IsSet(headers);
             if (identifier != 0 && copy.Identifiers is [])
             {
                 copy.Identifiers = [identifier];

@@ -211,7 +211,7 @@ internal sealed partial class Session
             var waiting = new Waiting(message, subject)
             {
                 Qos = Math.Min(record.Qos, MqttHeaders.ReadSentQos(message.Headers)),
-                ShowsRetain = record.RetainAsPublished && MqttHeaders.IsRetained(message.Headers),
+                ShowsRetain = record.RetainAsPublished && MqttRetainHeader.IsSet(message.Headers),
                 Identifiers = identifiers,
                 Member = member,
             };

@@ -1,6 +1,7 @@
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
@@ -104,7 +105,7 @@ internal sealed partial class Session : IDisposable
 
     /// <summary>Whether the end of the connection publishes a retained will without a delay.</summary>
     public bool RetainsWillAtOnce =>
-        !_isWillDenied && _record is { Will: { } will } record && Math.Min(will.Delay, record.Expiry) == 0 && MqttHeaders.IsRetained(will.Headers);
+        !_isWillDenied && _record is { Will: { } will } record && Math.Min(will.Delay, record.Expiry) == 0 && MqttRetainHeader.IsSet(will.Headers);
 
     /// <inheritdoc cref="SubscriptionIndex.FindCandidates"/>
     public ReadOnlySpan<SessionSubscription> FindCandidates(scoped ReadOnlySpan<byte> subject) => _index.FindCandidates(subject);

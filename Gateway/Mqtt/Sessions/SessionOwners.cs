@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
-using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Records.Retries;
 
 namespace Bayou.Gateway.Mqtt.Sessions;
@@ -246,7 +246,7 @@ internal sealed class SessionOwners(AccountStores stores, string server) : IInte
     private SessionRecord TakeWill(SessionRecord record, WillRecord will) => record with
     {
         Will = will.Take(stores.Sessions.Now),
-        Epoch = will.Owed is null && MqttHeaders.IsRetained(will.Headers) ? stores.NewEpoch() : record.Epoch,
+        Epoch = will.Owed is null && MqttRetainHeader.IsSet(will.Headers) ? stores.NewEpoch() : record.Epoch,
     };
 
     private async Task<(bool IsReplaced, bool IsOwed)> AbandonAsync(StoredSession session, SessionRecord record, WillRecord? will)

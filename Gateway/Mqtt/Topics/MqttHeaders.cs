@@ -10,11 +10,6 @@ namespace Bayou.Gateway.Mqtt.Topics;
 /// <summary>The headers in which a message carries what MQTT knows of it. docs/reference/mqtt.md lists them.</summary>
 internal static class MqttHeaders
 {
-    /// <summary>The beginning of the line of <see cref="Retain"/>.</summary>
-    public const string RetainStart = "Nmqtt-Retain:";
-
-    private static readonly byte[] RetainName = NameOf(RetainStart);
-
     private static readonly byte[][] PlainBlocks = [.. Enumerable.Range(0, 3).Select(static qos => Encoding.ASCII.GetBytes($"NATS/1.0\r\n{QosLine(qos)}\r\n"))];
 
     /// <summary>The place of the digit in a plain block.</summary>
@@ -33,7 +28,7 @@ internal static class MqttHeaders
     /// <summary>Marks a message that was published with QoS 0 and is sent so. It passes for one of QoS 1 only to keep its place in the log.</summary>
     public static ReadOnlySpan<byte> Ordered => "Nmqtt-Ordered"u8;
 
-    public static ReadOnlySpan<byte> Retain => RetainName;
+    public static ReadOnlySpan<byte> Retain => MqttRetainHeader.Name;
 
     /// <summary>The key of the publisher's session, if that does not want its own messages.</summary>
     public static ReadOnlySpan<byte> Origin => "Nmqtt-Origin"u8;
@@ -92,8 +87,6 @@ internal static class MqttHeaders
     public static byte ReadSentQos(ReadOnlySpan<byte> headers) => IsOrdered(headers) ? default : ReadQos(headers);
 
     public static bool IsOrdered(ReadOnlySpan<byte> headers) => !IsPlain(headers) && !HeaderBlock.Find(headers, Ordered).IsEmpty;
-
-    public static bool IsRetained(ReadOnlySpan<byte> headers) => HeaderBlock.Find(headers, Retain) is [(byte)'1'];
 
     /// <summary>The number in a header; null if there is none.</summary>
     public static uint? ReadNumber(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> name) => ParseNumber(HeaderBlock.Find(headers, name));

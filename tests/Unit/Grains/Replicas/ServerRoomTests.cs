@@ -359,6 +359,36 @@ public sealed class ServerRoomTests
     }
 
     [Fact]
+    public async Task Reserve_IsNotUsedUpByWhatAnotherLeaderStoredWithRoom()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        await cluster.CreateAsync(Sessions, static stream => stream with { Subjects = ["$MQTT.sessions"], MaxMessagesPerSubject = 1 });
+        var first = await cluster.LeaderAsync(Sessions);
+        cluster.Limits[first.Name] = 1;
+        Assert.True(await IsStoredAsync(cluster, Sessions, "session.a", 10, version: 0));
+
+        await LimitAsync(cluster, first, 1 << 30);
+        await LeadAsync(cluster.Servers.First(server => server != first));
+        Assert.True(await IsStoredAsync(cluster, Sessions, "session.b", 2 << 20, version: 0));
+        await MemoryCluster.UntilAsync(() => first[Sessions].MessageCount == 2);
+
+        await LeadAsync(first);
+        cluster.Limits[first.Name] = 1;
+        Assert.True(await IsStoredAsync(cluster, Sessions, "session.c", 10, version: 0));
+
+        Task LeadAsync(MemoryCluster.Server next) => MemoryCluster.InsistAsync(async () =>
+        {
+            var leader = await cluster.LeaderAsync(Sessions);
+            if (leader != next)
+            {
+                await leader.Host.TransferAsync(leader[Sessions].Group, next.Host.Life.Silo);
+            }
+
+            return leader == next;
+        });
+    }
+
+    [Fact]
     public async Task FullServer_ReplacesRetainedValuesWithinAReserve_AndShrinksThemBeyondIt()
     {
         const string Stream = "$MQTT_rmsgs", Topic = "$MQTT.rmsgs.a";
@@ -398,7 +428,8 @@ public sealed class ServerRoomTests
     }
 
     /// <summary>A message just below the limit may have been refused for the others of its batch.</summary>
-    [Theory, InlineData(800, true, false), InlineData(950, true, true), InlineData(950, false, false), InlineData(1100, false, true)]
+    [Theory]
+    [InlineData(800, true, false), InlineData(950, true, true), InlineData(950, false, false), InlineData(1100, true, true), InlineData(1100, false, true)]
     public async Task Refusal_SaysWhetherTheMessageIsBeyondTheWholeLimit_AlsoToAnotherServer(int bytes, bool isAlone, bool neverFits)
     {
         await using var cluster = await StartAsync("S", static stream => stream);
