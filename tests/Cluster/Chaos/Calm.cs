@@ -41,6 +41,15 @@ internal sealed class Calm
         }
     }
 
+    /// <summary>Whether it is calm now, and was not yet at <paramref name="begun"/>.</summary>
+    public bool HasBegunAfter(long begun)
+    {
+        lock (_gate)
+        {
+            return _since > begun;
+        }
+    }
+
     /// <summary>For how long it has been calm without a break, <paramref name="begun"/> at the earliest; zero while a fault lasts.</summary>
     public TimeSpan Since(long begun)
     {

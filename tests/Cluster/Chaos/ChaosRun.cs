@@ -154,6 +154,7 @@ internal sealed class ChaosRun(IChaosTarget target, Fault fault, TimeSpan durati
                 new Surroundings(cluster, _tally, _history, _history.Names.AddChannel(workload.Name), MayBeAlone: !fault.LosesData)
                 {
                     CutsPower = fault.Scope == FaultScope.Disks,
+                    LeavesInDoubt = !fault.IsSudden,
                 },
                 new Random(_random.Next()));
         }

@@ -55,7 +55,7 @@ internal sealed class StreamClient : IAsyncDisposable
 
     /// <summary>Publishes a message for each block of headers, all again and again until the last one is acknowledged or gets one of the errors.</summary>
     public Task PublishAsync(string subject, string[] headers, params IReadOnlyList<int> errors) => _surroundings.RepeatAsync("publish", subject, async () =>
-        await AwaitAnswerAsync(inbox =>
+        await AwaitAnswerAsync(isPublish: true, inbox =>
             [.. headers.SelectMany((block, place) => Operations.PublishWithHeaders(place < headers.Length - 1 ? subject : $"{subject} {inbox}", block, []))])
             is { } answer ? Read(answer, errors) : (default, "no answer"));
 
@@ -97,13 +97,14 @@ internal sealed class StreamClient : IAsyncDisposable
     }
 
     /// <summary>Sends a request once; null if no answer comes.</summary>
-    public Task<NatsMessage?> TryAskAsync(string subject, byte[] payload) => AwaitAnswerAsync(inbox => Operations.Publish(subject, inbox, payload));
+    public Task<NatsMessage?> TryAskAsync(string subject, byte[] payload) =>
+        AwaitAnswerAsync(isPublish: false, inbox => Operations.Publish(subject, inbox, payload));
 
     /// <summary>Acknowledges a message; true once the server has confirmed the ack, false if the outcome is unknown.</summary>
     public async Task<bool> ConfirmAsync(NatsMessage message)
     {
         var begun = Stopwatch.GetTimestamp();
-        var answer = await AwaitAnswerAsync(inbox => Operations.Publish(message.ReplyTo, inbox, "+ACK"u8));
+        var answer = await AwaitAnswerAsync(isPublish: false, inbox => Operations.Publish(message.ReplyTo, inbox, "+ACK"u8));
         if (answer is null && _surroundings.Calm.Since(begun) > Calm.AnswerLimit)
         {
             _surroundings.Find(Anomaly.LateAnswer, $"the ack {message.ReplyTo} is not confirmed");
@@ -123,14 +124,15 @@ internal sealed class StreamClient : IAsyncDisposable
     private Task<JsonElement> RepeatAsync(string what, string subject, string headers, byte[] payload, IReadOnlyList<int> errors) =>
         _surroundings.RepeatAsync(what, subject, async () =>
         {
-            var answer = await AwaitAnswerAsync(inbox => headers.Length == 0
+            var answer = await AwaitAnswerAsync(isPublish: !subject.StartsWith("$JS.", StringComparison.Ordinal), inbox => headers.Length == 0
                 ? Operations.Publish(subject, inbox, payload)
                 : Operations.PublishWithHeaders($"{subject} {inbox}", headers, payload));
             return answer is null ? (default, "no answer") : Read(answer, errors);
         });
 
     /// <summary>Sends something once and waits for the answer; null if that does not come, or the connection is lost.</summary>
-    private async Task<NatsMessage?> AwaitAnswerAsync(Func<string, byte[]> encode)
+    /// <remarks>A publish that a fault may have left in doubt is given up when the calm begins, so that its repeat must be answered in time.</remarks>
+    private async Task<NatsMessage?> AwaitAnswerAsync(bool isPublish, Func<string, byte[]> encode)
     {
         await Task.Delay(_surroundings.Pace);
         var (begun, interrupted) = (Stopwatch.GetTimestamp(), _interrupted.Task);
@@ -140,7 +142,7 @@ internal sealed class StreamClient : IAsyncDisposable
         _connection.Send(encode(inbox.Subject));
         NatsMessage? answer = null;
         while (answer is null && !interrupted.IsCompleted && _surroundings.Calm.Since(begun) <= Calm.AnswerLimit
-            && Stopwatch.GetElapsedTime(begun) <= TryBudget)
+            && Stopwatch.GetElapsedTime(begun) <= TryBudget && !(isPublish && _surroundings.LeavesInDoubt && _surroundings.Calm.HasBegunAfter(begun)))
         {
             answer = await inbox.NextOrNullAsync(Look);
         }

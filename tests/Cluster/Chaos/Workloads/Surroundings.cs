@@ -26,6 +26,9 @@ internal sealed record Surroundings(ChaosCluster Cluster, Tally Tally, ChaosHist
     /// <summary>Whether machines lose what they have not synced.</summary>
     public bool CutsPower { get; init; }
 
+    /// <summary>Whether a publish that was sent during a fault may stay without an answer, since its server does not learn whether it is stored.</summary>
+    public bool LeavesInDoubt { get; init; }
+
     public Calm Calm => History.Calm;
 
     public IReadOnlyList<IPEndPoint> Servers(int first) => Cluster.Servers(first);
