@@ -18,7 +18,7 @@ public sealed class NatsConnection : IAsyncDisposable
 
     private static readonly TimeSpan ReconnectPause = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>Time limit for a reconnect to a server that may be frozen or out of reach, where there is another one to go to.</summary>
+    /// <summary>Time limit for a reconnect. The server may be frozen, or a kill during TCP's handshake may have left the socket open and silent.</summary>
     private static readonly TimeSpan OpenBudget = TimeSpan.FromSeconds(2);
 
     private readonly IReadOnlyList<IPEndPoint> _servers;
@@ -178,7 +178,7 @@ public sealed class NatsConnection : IAsyncDisposable
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         var server = _servers[_opened++ % _servers.Count];
-        using var deadline = new CancellationTokenSource(_opened == 1 ? Timeouts.Long : _servers.Count == 1 ? Timeout.InfiniteTimeSpan : OpenBudget);
+        using var deadline = new CancellationTokenSource(_opened == 1 ? Timeouts.Long : OpenBudget);
         await using var expiry = deadline.Token.Register(socket.Dispose);
         try
         {
