@@ -231,7 +231,7 @@ public abstract class MixTests(Mix mix)
         Assert.Equal("x", (await subscription.NextAsync()).Text);
         var steps = (await NextAsync(events, 1)).ToList();
         while (steps.Count <= steps.Sum(static one => one.TryGetProperty("hops", out var hops) ? hops.GetInt32() : 0)
-            || !steps.Exists(one => NameOfServer(one) == from))
+            || steps.Count <= steps.Max(CountServersBefore))
         {
             steps.AddRange(await NextAsync(events, 1));
         }
@@ -261,6 +261,10 @@ public abstract class MixTests(Mix mix)
         Assert.Equal(("A", "Interest-Only"), (account.GetProperty("name").GetString(), account.GetProperty("interest_mode").GetString()));
         Assert.True(account.GetProperty("num_subs").GetInt32() > 0, subject);
     }
+
+    /// <summary>Each server on the way adds a number to a header. The event of the last server may overtake theirs.</summary>
+    private static int CountServersBefore(JsonElement step) =>
+        step.GetProperty("request").GetProperty("header").TryGetProperty("Nats-Trace-Hop", out var hop) ? hop[0].GetString()!.Split('.').Length : 0;
 
     private static string? NameOfServer(JsonElement answer) => answer.GetProperty("server").GetProperty("name").GetString();
 
