@@ -377,6 +377,7 @@ internal sealed class ChannelRegistry(
             Events = Events,
             Republishing = Republishing[placement.Group.Value % (ulong)Republishing.Length],
             FindQuota = () => findQuota(name.Value, PlacementOf(name)?.Tier ?? 1, PlacementOf(name)?.Stream?.IsInMemory() == true),
+            FindRetained = () => Streams.Find(ChannelKey.Parse(name.Value).Beside(ServerStreams.MqttRetained).ToString()),
         };
         channel.Replica.Stopping = IsolatesFaults ? exception => notices.Stopped(name, exception) : null;
         if (placement.Stream is { } stream)

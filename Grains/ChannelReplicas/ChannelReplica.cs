@@ -154,6 +154,9 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     /// <summary>Finds the storage room of the channel's account; null for no limit.</summary>
     internal Func<QuotaTracker?> FindQuota { get; init; } = static () => null;
 
+    /// <summary>Finds the stream with the retained values of MQTT in the channel's account; null if this cluster has none.</summary>
+    internal Func<StreamSettings?> FindRetained { get; init; } = static () => null;
+
     /// <summary>The storage room of the channel's account, while this replica leads.</summary>
     internal QuotaTracker? Quota { get; private set; }
 

@@ -112,7 +112,7 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
         var (place, found, isAlone, quota) = (0, default(List<int>), batch.Count == 1, channel.Quota?.Quota);
         foreach (var record in batch)
         {
-            var (onServer, inAccount) = !SharesRoomWithRetained(record) ? (1, 1) : (2, 1 + (quota?.IsOfTier == true ? 1 : channel.Stream!.Replicas));
+            var (onServer, inAccount) = CountCopies(record, quota);
             if (FillsWhole(record, onServer, channel.Room.Limit, isAlone) || FillsWhole(record, inAccount, quota?.MaxBytes, isAlone))
             {
                 (found ??= []).Add(place);
@@ -196,9 +196,19 @@ internal sealed class PublishAdmission(ChannelReplica channel, ReplicaServices s
     private static bool FillsWhole(in Record record, long copies, long? limit, bool isAlone) =>
         limit is > 0 and var bytes && copies * (RecordBatch.HeaderLength + record.Length) > bytes - (isAlone ? Math.Min(SessionBytes, bytes / 10) : 0);
 
-    /// <summary>Whether a message is also a retained value of MQTT. That is stored first, in files, and stays while this copy waits.</summary>
-    private bool SharesRoomWithRetained(in Record record) =>
-        MqttRetainHeader.IsSet(record.Headers) && channel.Stream is { } stream && !stream.IsInMemory() && ServerStreams.FindRetainedPrefix(stream) is null;
+    /// <summary>How often a message counts against the limits. A retained value of MQTT is stored first, in files, and stays while this copy waits.</summary>
+    private (int OnServer, int InAccount) CountCopies(in Record record, StorageQuota? quota)
+    {
+        if (!MqttRetainHeader.IsSet(record.Headers) || channel.Stream is not { } stream || stream.IsInMemory()
+            || ServerStreams.FindRetainedPrefix(stream) is not null)
+        {
+            return (1, 1);
+        }
+
+        // The streams that a leaf keeps here have other names, and all have the same number of replicas.
+        var replicas = (channel.FindRetained() ?? stream).Replicas;
+        return (2, quota?.IsOfTier != true ? 1 + replicas : replicas == stream.Replicas ? 2 : 1);
+    }
 
     /// <summary>
     /// Whether a device's message would wait for ever, since its subject is full and nothing leaves it by itself. Only the first of a run counts: the others

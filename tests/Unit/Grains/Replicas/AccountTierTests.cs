@@ -88,6 +88,25 @@ public sealed class AccountTierTests : IStorageQuotas
             (await MemoryCluster.SendAsync(host.FindChannel(new ChannelName(sessions.Channel))!, subject, [], new byte[bytes])).Error;
     }
 
+    /// <summary>The account counts each replica of the retained value, however few the refusing stream has.</summary>
+    [Theory, InlineData(1, false), InlineData(3, true)]
+    public async Task RetainedMessage_NeverFits_IfItsValueLeavesNoRoom(int retainedReplicas, bool neverFits)
+    {
+        using var quotas = NewQuotas();
+        await using var cluster = await MemoryCluster.StartAsync(1, quotas: quotas);
+        var (host, stream) = (cluster.Servers.Single().Host, Stream with { Name = "B/S", Channel = "B/*S" });
+        var retained = Stream with { Name = "B/$MQTT_rmsgs", Channel = "B/*$MQTT_rmsgs", Subjects = ["$MQTT.rmsgs.>"], Replicas = retainedReplicas };
+        await MemoryCluster.InsistAsync(async () => (await host.CreateStreamAsync(retained)).Error is null);
+        await MemoryCluster.InsistAsync(async () => (await host.CreateStreamAsync(stream)).Error is null);
+        await MemoryCluster.UntilAsync(() => host.FindChannel(new ChannelName(stream.Channel)) is not null);
+        var channel = host.FindChannel(new ChannelName(stream.Channel))!;
+        await MemoryCluster.InsistAsync(async () => (await MemoryCluster.SendAsync(channel, [(byte)'s'], [], new byte[800])).Error is null);
+
+        var result = await MemoryCluster.SendAsync(channel, [(byte)'s'], "NATS/1.0\r\nNmqtt-Retain: 1\r\n\r\n"u8.ToArray(), new byte[250]);
+
+        Assert.Equal((Refusals.AccountFull, neverFits), (result.Error, result.NeverFitting is [0]));
+    }
+
     StorageQuota IStorageQuotas.Find(string account, int replicas, bool isInMemory) => new() { MaxBytes = account == "B" ? 1000 : replicas == 2 ? null : 0 };
 
     private static IEnumerable<ChannelReplica> FindCopies(MemoryCluster cluster) =>
