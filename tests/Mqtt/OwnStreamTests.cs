@@ -13,6 +13,9 @@ namespace Bayou.MqttTests;
 /// <summary>The streams of MQTT are full, or hold what is no session.</summary>
 public sealed class OwnStreamTests(SharedServer server)
 {
+    private const string SmallAccount = "no_auth_user: a, accounts { A { jetstream { max_file: 100000 }, users: [ { user: a, password: a } ] } }";
+    private const string SmallServer = "jetstream { max_file_store: 100000 }";
+
     /// <summary>The limit of a server is exact. That of an account is renewed each second, and room that appears for a moment begins a new reserve.</summary>
     private const string ThreeMegabytes = "jetstream { max_file_store: 3MB }";
 
@@ -211,30 +214,17 @@ public sealed class OwnStreamTests(SharedServer server)
     }
 
     /// <summary>The device's own session takes the room that this message lacks.</summary>
+    /// <remarks>A retained message needs its size twice: its value is stored first, and takes the room for which its other copies would wait.</remarks>
     [Theory, Trait("Stage", "extended")]
-    [InlineData("no_auth_user: a, accounts { A { jetstream { max_file: 100000 }, users: [ { user: a, password: a } ] } }")]
-    [InlineData("jetstream { max_file_store: 100000 }")]
-    public async Task A_message_just_below_a_whole_limit_holds_up_no_other(string limit)
+    [InlineData(SmallAccount, 99_800, false), InlineData(SmallServer, 99_800, false)]
+    [InlineData(SmallAccount, 60_000, true), InlineData(SmallServer, 60_000, true)]
+    public async Task A_message_just_below_a_whole_limit_holds_up_no_other(string limit, int bytes, bool retain)
     {
         await using var small = new MqttServer { More = limit };
         await using var nats = await small.ConnectNatsAsync();
         var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig("T", ["t"]));
         using var device = await ConnectAsync(small.Port, Hello.Lasting(5));
-        Assert.Equal((0x83, 0), (await device.PublishAsync("t", new string('x', 99_800)), await device.PublishAsync("t", "next")));
-        Assert.Equal("next"u8.ToArray(), (await stream.GetAsync(new() { Seq = 1 })).Message.Data.ToArray());
-    }
-
-    /// <summary>Its retained value is stored first, and takes the room for which its other copies would wait.</summary>
-    [Theory, Trait("Stage", "extended")]
-    [InlineData("no_auth_user: a, accounts { A { jetstream { max_file: 100000 }, users: [ { user: a, password: a } ] } }")]
-    [InlineData("jetstream { max_file_store: 100000 }")]
-    public async Task A_retained_message_that_fits_only_once_holds_up_no_other(string limit)
-    {
-        await using var small = new MqttServer { More = limit };
-        await using var nats = await small.ConnectNatsAsync();
-        var stream = await nats.CreateJetStreamContext().CreateStreamAsync(new StreamConfig("T", ["t"]));
-        using var device = await ConnectAsync(small.Port, Hello.Lasting(5));
-        Assert.Equal((0x83, 0), (await device.PublishAsync("t", new string('x', 60_000), retain: true), await device.PublishAsync("t", "next")));
+        Assert.Equal((0x83, 0), (await device.PublishAsync("t", new string('x', bytes), retain: retain), await device.PublishAsync("t", "next")));
         Assert.Equal("next"u8.ToArray(), (await stream.GetAsync(new() { Seq = 1 })).Message.Data.ToArray());
     }
 
