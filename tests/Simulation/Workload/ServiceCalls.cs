@@ -61,6 +61,7 @@ internal sealed class ServiceCalls(string name, RunServices services, Random ran
         {
             if (reply.IsRefused)
             {
+                services.Trace.Write(name, $"is refused {what}");
                 services.Loop.Schedule(LongestBackOff * random.NextDouble(), () => Store(what, channel, build, stored));
             }
             else

@@ -40,6 +40,9 @@ internal sealed class SimulatedOrderService(RunServices services, Random random)
         new() { Name = Dead, Subjects = [Dead], Replicas = services.Plan.Replicas, DuplicateWindow = TimeSpan.FromDays(100) },
     ];
 
+    /// <summary>Fewer than the batches, since a job that a full disk has refused is sent again in another one.</summary>
+    private ulong Jobs => (ulong)_keys.Sum(static key => key.Published);
+
     public void Start()
     {
         var consumer = new ConsumerSettings
@@ -109,7 +112,7 @@ internal sealed class SimulatedOrderService(RunServices services, Random random)
         void Inspect() => _calls.Ask("inspect the consumer", silo => silo.InspectAsync(Channel, Name), reply =>
         {
             figures = reply.Consumer;
-            if (_hasEnded && figures is { PendingCount: 0, AckPendingCount: 0, DeadLetters.UnstoredCount: 0 } && figures.AckFloor == _batches)
+            if (_hasEnded && figures is { PendingCount: 0, AckPendingCount: 0, DeadLetters.UnstoredCount: 0 } && figures.AckFloor == Jobs)
             {
                 _calls.Ask("read the dead letters", static silo => silo.ScanAsync("*" + Dead), scanned =>
                     letters = [.. scanned.Scan!.Messages.Select(static letter => DeadLetterHeaders.Read(letter.Headers)!.Sequence)]);
