@@ -15,13 +15,15 @@ internal sealed class DatabaseAwayException(Exception? innerException)
     /// Whether a retry may help: the connection broke, or the database is stopping, starting, short of space or memory, or read-only for now. The same goes
     /// for errors while an administrator changes a password, a role's rights or a database's name in one place after the other. A pool in front of the
     /// database reports with errors of the connection class that it cannot reach the database, or not in time. And whatever made the database end a session,
-    /// such as a transaction that a stalled network has left idle, the next session may work.
+    /// such as a transaction that a stalled network has left idle, the next session may work. Tables and functions are
+    /// missing while a dump is being restored.
     /// </summary>
     public static bool IsCauseOf(Exception exception) => exception is NpgsqlException { IsTransient: true } or SocketException or TimeoutException
             or PostgresException { InvariantSeverity: "FATAL" or "PANIC" }
         || (exception is PostgresException { SqlState: var state }
             && (state[..2] is "08" or "28" or "3D" or "53" or "57" or "58"
-                || state is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.InsufficientPrivilege))
+                || state is PostgresErrorCodes.ReadOnlySqlTransaction or PostgresErrorCodes.InsufficientPrivilege
+                    or PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.UndefinedFunction or PostgresErrorCodes.InvalidSchemaName))
         || (exception is NpgsqlException and not PostgresException);
 
     /// <summary>How long to wait before the next try. Longer after a refused login, since databases may lock out clients that fail too often.</summary>

@@ -229,6 +229,12 @@ public sealed class PostgresStore : ISiloStore
     /// <summary>Removes rows of deleted messages, some at a time, once a checkpoint covers the compaction order.</summary>
     public CompactionStep Compact(long byteBudget)
     {
+        if (IsAway)
+        {
+            // A table that is being restored has no rows yet, and the order would count as carried out.
+            return new CompactionStep(0, IsDone: false);
+        }
+
         try
         {
             if (_compaction is not { } current)
@@ -314,6 +320,12 @@ public sealed class PostgresStore : ISiloStore
         await using (var connection = await database.OpenConnectionAsync(cancellation))
         {
             await StoreOwner.RequireDurabilityAsync(connection, cancellation);
+            await using var whole = new NpgsqlCommand(StoreTables.AreWhole, connection);
+            if (await whole.ExecuteScalarAsync(cancellation) is false)
+            {
+                throw StoreTables.Incomplete();
+            }
+
             await DatabaseSchema.PrepareAsync(connection, SchemaOf(options), StoreSchema.Steps, cancellation: cancellation);
         }
 

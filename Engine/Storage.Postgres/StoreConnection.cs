@@ -78,11 +78,13 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         try
         {
             connection.Notice += (_, notice) => _isDoubtful |= notice.Notice.Routine == GaveUpOnStandby;
+            RequireTrue(connection, StoreTables.AreWhole);
             Execute(connection, new Statement(EndOwnSession, epoch));
             Execute(connection, new Statement(BeWriter));
             using var take = new NpgsqlCommand(Take, connection) { Parameters = { new() { Value = epoch }, new() { Value = claim } } };
             if (take.ExecuteScalar() is not long committed)
             {
+                RequireTrue(connection, "SELECT count(*) > 0 FROM Owner");
                 throw Execute(connection, new Statement(Disown, epoch)) == 0 ? Lost() : new StoreRolledBackException(
                     "The database has gone back to a state from before this server had the store, as when a standby takes over that lacked the last commits. "
                         + "The server starts anew on what is there, and says what may be missing");
@@ -169,6 +171,15 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     public void Dispose() => Detach();
 
     private static StoreInUseException Lost() => new("Another server has taken over the store in the database, so this one starts anew");
+
+    private static void RequireTrue(NpgsqlConnection connection, string query)
+    {
+        using var command = new NpgsqlCommand(query, connection);
+        if (command.ExecuteScalar() is not true)
+        {
+            throw StoreTables.Incomplete();
+        }
+    }
 
     private void RequireCertainty()
     {

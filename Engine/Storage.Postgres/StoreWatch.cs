@@ -28,6 +28,9 @@ public sealed class StoreWatch : IDisposable
     private long _seenAt;
     private long? _absentSince;
 
+    /// <summary>Whether a restore was seen, and no owner's session since.</summary>
+    private bool _isRestored;
+
     /// <summary>Watches the store that <paramref name="options"/> name, and tells <paramref name="log"/> why it could not be taken over.</summary>
     public StoreWatch(PostgresStoreOptions options, TimeProvider time, Action<string> log)
     {
@@ -53,11 +56,17 @@ public sealed class StoreWatch : IDisposable
     {
         try
         {
+            await using var whole = _database.CreateCommand(StoreTables.AreWhole);
+            if (await whole.ExecuteScalarAsync(cancellation) is false)
+            {
+                return AwaitRestore();
+            }
+
             await using var command = _database.CreateCommand(Query);
             await using var reader = await command.ExecuteReaderAsync(cancellation);
             if (!await reader.ReadAsync(cancellation))
             {
-                return true;
+                return Owner.Length == 0 || AwaitRestore();
             }
 
             if (reader.GetBoolean(7))
@@ -78,8 +87,8 @@ public sealed class StoreWatch : IDisposable
         catch (PostgresException exception) when (exception.SqlState is PostgresErrorCodes.UndefinedTable or PostgresErrorCodes.InvalidSchemaName
             or PostgresErrorCodes.UndefinedColumn or PostgresErrorCodes.UndefinedFunction)
         {
-            // The tables are missing or of an earlier version: the server that opens the store creates or upgrades them.
-            return true;
+            // The tables are missing or of an earlier version: the server that opens the store creates or upgrades them, unless it has seen them before.
+            return Owner.Length == 0 || AwaitRestore();
         }
         catch (Exception exception) when (DatabaseAwayException.IsCauseOf(exception))
         {
@@ -103,6 +112,14 @@ public sealed class StoreWatch : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _database.Dispose();
 
+    /// <summary>Notes that the store is being restored, and returns false, since it is not free then.</summary>
+    private bool AwaitRestore()
+    {
+        _isRestored = true;
+        Lose(StoreTables.Incomplete());
+        return false;
+    }
+
     private bool Judge(NpgsqlDataReader owner)
     {
         var now = _time.GetTimestamp();
@@ -121,9 +138,10 @@ public sealed class StoreWatch : IDisposable
         }
 
         _absentSince = owner.GetBoolean(4) ? null : _absentSince ?? now;
+        _isRestored &= _absentSince is not null;
 
-        // If the database may have lost commits, as after a failover, only the owner still has them, so it gets longer to reconnect.
-        var absence = owner.GetBoolean(6) ? Silence : Absence;
+        // If the database may have lost commits, as after a failover or a restore, only the owner still has them, so it gets longer to reconnect.
+        var absence = owner.GetBoolean(6) || _isRestored ? Silence : Absence;
         return !isBusy && (owner.GetBoolean(3)
             || (_absentSince is { } since && _time.GetElapsedTime(since, now) >= (HasStandby ? absence : TimeSpan.Zero))
             || _time.GetElapsedTime(_seenAt, now) >= Silence);

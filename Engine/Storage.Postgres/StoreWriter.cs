@@ -216,14 +216,30 @@ internal sealed class StoreWriter : IDisposable
             }
             catch (PostgresException)
             {
-                // The error may come from another owner's rows. In that case Attach throws the takeover exception instead.
-                _connection.Detach();
-                _connection.Attach();
-                throw;
+                if (CanAttachAgain())
+                {
+                    throw;
+                }
             }
         }
 
         return false;
+    }
+
+    /// <summary>Looks for the cause of a statement's error: false for tables that a restore has just dropped.</summary>
+    /// <exception cref="StoreInUseException">The error came from another owner's rows.</exception>
+    private bool CanAttachAgain()
+    {
+        try
+        {
+            _connection.Attach();
+            return true;
+        }
+        catch (Exception exception) when (DatabaseAwayException.IsCauseOf(exception))
+        {
+            Leave(exception);
+            return false;
+        }
     }
 
     /// <summary>Connects, and rewrites confirmed transactions that the database has lost. Returns the last transaction that it had before that.</summary>

@@ -118,6 +118,19 @@ public sealed class PostgresServer : IAsyncDisposable
     /// <summary>Puts the saved data back in one transaction. Connections stay open.</summary>
     public Task RestoreAsync() => QueryAsync("-q", "-1", "-v", "ON_ERROR_STOP=1", "-f", _directory.File("saved.sql"));
 
+    /// <summary>Puts the saved data back statement by statement, as slowly as a large dump: it rests without tables, without rows, and without keys.</summary>
+    public async Task RestoreSlowlyAsync()
+    {
+        var script = await File.ReadAllTextAsync(_directory.File("saved.sql"));
+        foreach (var step in (string[])["\nCREATE SCHEMA ", "\nCOPY bayou_store.messagebatch ", "\nCOPY bayou_store.replicatedgroup "])
+        {
+            script = script.Insert(script.IndexOf(step, StringComparison.Ordinal), "\nSELECT pg_sleep(1.5);");
+        }
+
+        await File.WriteAllTextAsync(_directory.File("slow.sql"), script);
+        await QueryAsync("-q", "-v", "ON_ERROR_STOP=1", "-f", _directory.File("slow.sql"));
+    }
+
     /// <summary>Replaces the server by the standby, under the same address.</summary>
     public async Task FailOverAsync()
     {

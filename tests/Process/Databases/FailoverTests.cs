@@ -38,6 +38,28 @@ public sealed class FailoverTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Restore_without_a_transaction_is_waited_for_by_the_server_and_its_standby()
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, database, "-ft_group", "pair"));
+        await using var standby = ServerProcess.Begin(Launch(directory, database, "-ft_group", "pair"));
+        await standby.WaitForLogAsync("Standby of group pair");
+        await PublishAsync(server, 1, 5);
+        await database.DumpAsync();
+        await PublishAsync(server, 6, 10);
+
+        await database.RestoreSlowlyAsync();
+
+        await server.WaitForLogAsync("nothing is missing");
+        await PublishAsync(server, 11, 15);
+        await server.KillAsync();
+        await standby.WaitForLogAsync("Streaming Server is ready");
+        await RequireAsync(standby, Channel, Numbers(15));
+    }
+
+    [Fact]
     [Trait("Stage", "long")]
     public async Task Server_that_lives_through_it_writes_again_what_is_missing()
     {
@@ -256,10 +278,10 @@ public sealed class FailoverTests(ITestOutputHelper output)
         Assert.True(await subscription.IsQuietAsync());
     }
 
-    private static ServerLaunch Launch(TemporaryDirectory directory, PostgresServer database) => new()
+    private static ServerLaunch Launch(TemporaryDirectory directory, PostgresServer database, params string[] flags) => new()
     {
         Directory = directory.Path,
-        Flags = ["-store", "sql", "-sql_source", database.ConnectionString],
+        Flags = ["-store", "sql", "-sql_source", database.ConnectionString, .. flags],
     };
 
     private static Task<PostgresServer> StartDatabaseAsync()

@@ -19,6 +19,7 @@ public sealed class DatabaseAwayTests
     [InlineData("28P01", "password authentication failed")]
     [InlineData("3D000", "database \"bayou\" does not exist")]
     [InlineData("42501", "permission denied for table owner")]
+    [InlineData("42P01", "relation \"entry\" does not exist")]
     [InlineData("53100", "could not extend file")]
     [InlineData("57P01", "terminating connection due to administrator command")]
     [InlineData("57P03", "the database system is starting up")]
@@ -31,7 +32,7 @@ public sealed class DatabaseAwayTests
 
     [Theory]
     [InlineData("23505", "duplicate key value violates unique constraint")]
-    [InlineData("42P01", "relation \"entry\" does not exist")]
+    [InlineData("42703", "column \"data\" does not exist")]
     public void WhatStays_EndsIt(string state, string message) =>
         Assert.False(DatabaseAwayException.IsCauseOf(new PostgresException(message, "ERROR", "ERROR", state)));
 
