@@ -104,7 +104,7 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
                 (all, _found) = (_found, []);
             }
 
-            if (store.Add(all) is { } problem)
+            if (store.Merge(all) is { } problem)
             {
                 LogNotKept(problem);
             }

@@ -27,6 +27,9 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     private const string Requests = "$SYS.REQ.CLAIMS.";
     private const string Lookups = "$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP";
 
+    /// <summary>Where servers of Bayou tell each other of a deletion: its JWT, then a line for each of its accounts that was pushed again.</summary>
+    private const string Deletions = Requests + "DELETED";
+
     /// <summary>Subject of the request that the timer queues for periodic upkeep.</summary>
     private const string Tick = "";
 
@@ -34,6 +37,9 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
 
     /// <summary>How often to check for expired imports and missing accounts.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(10);
+
+    /// <summary>A deletion is told at most once in this time, since thousands of accounts of another server can be in the same one.</summary>
+    private static readonly TimeSpan TellingPause = TimeSpan.FromSeconds(1);
 
     private readonly AccountStore _store;
     private readonly IAccountReload _reload;
@@ -53,8 +59,8 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     /// <summary>The subject to which other servers send their accounts.</summary>
     private readonly string _inbox = $"_INBOX.{ServerIdentity.NewName()}";
 
-    /// <summary>Accounts that were deleted a moment ago, and when. A server that was sending its accounts just then must not bring them back.</summary>
-    private readonly Dictionary<string, long> _deleted = new(StringComparer.Ordinal);
+    /// <summary>The deletions that this server has told since its last upkeep, by their JWTs, and when.</summary>
+    private readonly Dictionary<string, long> _told = new(StringComparer.Ordinal);
 
     /// <summary>When this server last compared its accounts with those of other servers.</summary>
     private long _compared;
@@ -117,12 +123,13 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
         _reload.Report(Accounts.Problems);
+        _store.LoadDeletions();
         if (_http is not null && TryFetch(_store.Settings.SystemAccount, out var search))
         {
             await search;
         }
 
-        string[] ofDirectories = [Requests + "UPDATE", Requests + "LIST", Requests + "DELETE"];
+        string[] ofDirectories = [Requests + "UPDATE", Requests + "LIST", Requests + "DELETE", Deletions];
         string[] ofFullOnes = [Lookups, Requests + "PACK", _inbox];
         foreach (var subject in Options.Directory is null ? Updates : [.. Updates, .. ofDirectories, .. Options.IsCache ? [] : ofFullOnes])
         {
@@ -201,7 +208,11 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
             case "DELETE":
                 Delete(request);
                 break;
+            case "DELETED":
+                CatchUp(request.Text.Split('\n'));
+                break;
             case "LOOKUP":
+                Tell(_store.FindDeletion(tokens[3]));
                 _replies.Send(request.ReplyTo, [], Encoding.UTF8.GetBytes(Accounts.Find(tokens[3])?.Text ?? ""));
                 break;
             case "LIST":
@@ -216,11 +227,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     /// <summary>Periodic upkeep: drops expired imports, evicts unused accounts, and compares accounts with other servers.</summary>
     private void LookAround()
     {
-        foreach (var (name, _) in _deleted.Where(deleted => _time.GetElapsedTime(deleted.Value) >= Interval).ToList())
-        {
-            _deleted.Remove(name);
-        }
-
+        _told.Clear();
         if (Accounts.NextEnd <= _time.GetUtcNow().ToUnixTimeSeconds())
         {
             _store.Refresh();
@@ -232,10 +239,25 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
             {
                 _store.Remove(unused, isForGood: true);
             }
+
+            if (_isBehind)
+            {
+                FetchAgain();
+            }
         }
         else if (Options.Directory is not null && (_isBehind || _time.GetElapsedTime(_compared) >= Options.SyncInterval))
         {
             Compare();
+        }
+    }
+
+    /// <summary>A cache that was away may have missed a revocation, and an account in use is never evicted.</summary>
+    private void FetchAgain()
+    {
+        _isBehind = false;
+        foreach (var account in Accounts.All)
+        {
+            _fetcher!.TryFetch(account.Name, out _);
         }
     }
 
@@ -276,7 +298,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     {
         foreach (var (name, jwt) in ReadLines(lines))
         {
-            if (!_deleted.ContainsKey(name) && Accounts.Find(name)?.Text != jwt && Accounts.Read(jwt, out var account) is null && account!.Name == name
+            if (Accounts.Find(name)?.Text != jwt && Accounts.Read(jwt, out var account) is null && account!.Name == name
                 && !(Accounts.Find(name)?.Jwt.IssuedAt >= account.Jwt.IssuedAt))
             {
                 yield return account;
@@ -286,34 +308,62 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
 
     private void Take(List<SignedAccount> merged)
     {
-        if (merged.Count > 0 && _store.Add(merged) is { } problem)
+        if (merged.Count > 0 && _store.Merge(merged) is { } problem)
         {
             _reload.Report([$"accounts of another server are left out: {problem}"]);
         }
 
+        merged.ForEach(account => Tell(_store.FindDeletion(account.Name)));
         merged.Clear();
     }
 
     private void Delete(Request request)
     {
-        var problem = JwtReader.Read<DeletionClaims>(request.Text, out var jwt);
-        var names = jwt?.Claims.Accounts ?? [];
-        if (!Options.AllowDelete && !Options.IsCache)
+        var problem = ReadDeletion(request.Text, out var deletion) ?? _store.Delete(deletion!);
+        var error = problem is null ? null : $"delete accounts request by {deletion?.Jwt.Subject} failed - {problem}";
+        Answer(request, null, $"deleted {deletion?.Names.Count} accounts", error);
+    }
+
+    /// <summary>Reads a deletion, and says why this server does not carry it out; null if it does.</summary>
+    private string? ReadDeletion(string text, out AccountDeletion? deletion)
+    {
+        var problem = AccountDeletion.Read(text, out deletion);
+        return !Options.AllowDelete && !Options.IsCache ? "delete must be enabled in server config"
+            : deletion is null ? problem
+            : deletion.Jwt.Subject != deletion.Jwt.Issuer || !Accounts.Trust(deletion.Jwt.Issuer) ? "not trusted"
+            : deletion.Names.Contains(_store.Settings.SystemAccount) ? "not allowed to delete system account"
+            : null;
+    }
+
+    /// <summary>Tells the other servers of a deletion, because one of them has offered or asked for an account of it.</summary>
+    private void Tell(AccountDeletion? deletion)
+    {
+        if (deletion is not null && !(_told.TryGetValue(deletion.Text, out var last) && _time.GetElapsedTime(last) < TellingPause))
         {
-            problem = "delete must be enabled in server config";
+            _told[deletion.Text] = _time.GetTimestamp();
+            _replies.Send(Encoding.UTF8.GetBytes(Deletions), [], Encoding.UTF8.GetBytes(string.Join('\n', [deletion.Text, .. _store.FindUndone(deletion)])));
         }
-        else if (jwt is not null)
+    }
+
+    /// <summary>Takes a deletion that another server tells of. If that server is the one that has missed something, a later push, it is told so.</summary>
+    private void CatchUp(string[] lines)
+    {
+        if (ReadDeletion(lines[0], out var deletion) is not null)
         {
-            problem = jwt.Subject != jwt.Issuer || !Accounts.Trust(jwt.Issuer) ? "not trusted"
-                : names.Contains(_store.Settings.SystemAccount) ? "not allowed to delete system account"
-                : _store.Remove([.. names.Where(name => Accounts.Find(name) is not null)], Options.DeletesForGood || Options.IsCache);
-            foreach (var name in problem is null ? names : [])
-            {
-                _deleted[name] = _time.GetTimestamp();
-            }
+            return;
         }
 
-        Answer(request, null, $"deleted {names.Count} accounts", problem is null ? null : $"delete accounts request by {jwt?.Subject} failed - {problem}");
+        var undone = lines[1..].ToHashSet(StringComparer.Ordinal);
+        if (_store.CatchUp(deletion!, undone) is { } problem)
+        {
+            _reload.Report([$"a deletion of accounts that this server had missed has failed: {problem}"]);
+        }
+        else if (!Options.IsCache && !undone.IsSupersetOf(_store.FindUndone(deletion!)))
+        {
+            Tell(deletion);
+        }
+
+        _isBehind |= !Options.IsCache && undone.Any(name => Accounts.Find(name) is null);
     }
 
     /// <summary>Sends all accounts if the requester's hash differs from this server's, then an empty message to mark the end.</summary>
