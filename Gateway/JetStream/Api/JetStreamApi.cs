@@ -146,13 +146,13 @@ internal sealed partial class JetStreamApi
 
     /// <summary>Refuses requests as nats-server does while it has no cluster, until <see cref="Offer"/> is called.</summary>
     /// <param name="hold">Holds a request of the given size until the server has started; false if the request is to be refused.</param>
-    public void Refuse(Func<int, Task<bool>> hold) => _refusals = Array.ConvertAll(Prefixes, prefix => _router.Subscribe(
-        Encoding.UTF8.GetBytes(prefix + ">"), new Requests(this, prefix.Length, hold), RequestsUnder(prefix), InterestScope.OwnClients));
+    public void Refuse(Func<int, Task<bool>> hold) => ReplaceRefusals(Array.ConvertAll(Prefixes, prefix => _router.Subscribe(
+        Encoding.UTF8.GetBytes(prefix + ">"), new Requests(this, prefix.Length, hold), RequestsUnder(prefix), InterestScope.OwnClients)));
 
     /// <summary>Starts to take acks, and to take requests whenever the streaming side is available.</summary>
     public void Offer(StreamingService service, InterestScope scope)
     {
-        Array.ForEach(Interlocked.Exchange(ref _refusals, []), _router.Unsubscribe);
+        ReplaceRefusals([]);
         foreach (var prefix in Prefixes)
         {
             service.Offer(prefix + ">", new Requests(this, prefix.Length), RequestsUnder(prefix), scope, router: _router);
@@ -238,6 +238,9 @@ internal sealed partial class JetStreamApi
         await Ready.WaitAsync(TimerRange.Fit(limit), _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return Ready.IsCompleted && limit - _time.GetElapsedTime(begun) is { Ticks: > 0 } rest ? rest : null;
     }
+
+    /// <summary>An account that is deleted and comes back while the server starts still has its earlier ones.</summary>
+    private void ReplaceRefusals(InternalSubscription[] refusals) => Array.ForEach(Interlocked.Exchange(ref _refusals, refusals), _router.Unsubscribe);
 
     private TimeSpan LimitOf(TimeSpan? timeLeft) => timeLeft is { } left && left < RequestTimeout ? left : RequestTimeout;
 

@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using System.Text;
 using Bayou.Gateway.Protocol;
@@ -15,8 +16,11 @@ namespace Bayou.Gateway.Accounts;
 /// </summary>
 internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, string server) : IForwarder
 {
-    /// <summary>Requests that await a reply; the oldest are forgotten first. nats-server has no limit; this one amounts to a few megabytes.</summary>
-    private const int MaxCount = 64 * 1024;
+    /// <summary>
+    /// Requests that await a reply. Beyond that, the account that has most of them loses its oldest. nats-server has no limit; this one amounts to a few
+    /// megabytes.
+    /// </summary>
+    internal const int MaxCount = 64 * 1024;
 
     private const int NameBytes = 12;
 
@@ -26,7 +30,9 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
     private readonly byte[] _endOfMeasured = Encoding.ASCII.GetBytes($".{server}.T");
     private readonly Lock _gate = new();
     private readonly Dictionary<byte[], LinkedListNode<Awaited>> _bySubject = new(Utf8KeyComparer.Instance);
-    private readonly LinkedList<Awaited> _oldestFirst = new();
+
+    /// <summary>The requests of each account that has any, oldest first.</summary>
+    private readonly Dictionary<ServiceReplies, LinkedList<Awaited>> _byRequester = [];
     private bool _isListening;
 
     /// <summary>The secret from which the names for this account's fast batches are derived.</summary>
@@ -109,13 +115,19 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
                 Remove(earlier);
             }
 
-            while (_oldestFirst.First is { } oldest && (_oldestFirst.Count >= MaxCount || HasExpired(oldest.Value)))
+            while (_byRequester.GetValueOrDefault(requester)?.First is { } oldest && HasExpired(oldest.Value))
             {
                 Remove(oldest);
             }
 
+            if (_bySubject.Count >= MaxCount)
+            {
+                Remove(_byRequester.Values.MaxBy(static requests => requests.Count)!.First!);
+            }
+
+            var own = CollectionsMarshal.GetValueRefOrAddDefault(_byRequester, requester, out _) ??= new();
             var awaited = new Awaited(subject, requester, shared.ToArray(), export, measurement, time.GetTimestamp(), isBatch);
-            _bySubject.Add(subject, _oldestFirst.AddLast(awaited));
+            _bySubject.Add(subject, own.AddLast(awaited));
         }
 
         return isBatch ? [.. subject, .. replyTo[shared.Length..]] : subject;
@@ -218,7 +230,12 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
     private void Remove(LinkedListNode<Awaited> request)
     {
         _bySubject.Remove(request.Value.Subject);
-        _oldestFirst.Remove(request);
+        var own = request.List!;
+        own.Remove(request);
+        if (own.Count == 0)
+        {
+            _byRequester.Remove(request.Value.Requester);
+        }
     }
 
     private bool HasExpired(in Awaited request) => time.GetElapsedTime(request.Since) > request.Export.Threshold;

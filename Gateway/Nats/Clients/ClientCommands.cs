@@ -253,14 +253,46 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
 
     /// <summary>
     /// The server answers with all rights, so a restricted user must not aim it at a stream to which it may not publish: the answer could replace a key's
-    /// value. The usual inboxes pass without a lookup. A client that answers does so with its own rights.
+    /// value. The usual inboxes pass without a lookup. A client that answers does so with its own rights. But one that may answer whatever it receives could
+    /// send the request to itself, and so gain the right to any subject that the server serves.
     /// </summary>
-    private bool MayNameReply(in PublishCommand command) =>
-        command.ReplyTo.IsEmpty || command.ReplyTo.StartsWith("_INBOX"u8) || command.ReplyTo.StartsWith("_STAN.acks."u8)
-        || !Array.Exists(Connection.Dispatcher.Match(command.ReplyTo).Internals, static own => own.Subscriber is { IsReceiver: true, IsSilent: false })
-        || Connection.Permissions?.Grants(command.ReplyTo) != false || !IsAnsweredByServer(command.Subject);
+    private bool MayNameReply(in PublishCommand command)
+    {
+        if (command.ReplyTo.IsEmpty || command.ReplyTo.StartsWith("_INBOX"u8) || command.ReplyTo.StartsWith("_STAN.acks."u8)
+            || Connection.Permissions is not { } permissions)
+        {
+            return true;
+        }
 
-    private bool IsAnsweredByServer(ReadOnlySpan<byte> subject) => subject.StartsWith("$JS."u8) || subject.StartsWith("$SYS."u8)
+        var isAimed = (permissions.MayAnswer && IsAnsweredByServer(command.ReplyTo)) || (IsStored(command.ReplyTo) && IsAnsweredByServer(command.Subject));
+        return !isAimed || permissions.Grants(command.ReplyTo);
+    }
+
+    private bool IsStored(ReadOnlySpan<byte> subject) =>
+        Array.Exists(Connection.Dispatcher.Match(subject).Internals, static own => own.Subscriber is { IsReceiver: true, IsSilent: false });
+
+    private bool IsAnsweredByServer(ReadOnlySpan<byte> subject)
+    {
+        var tree = Connection.Account.Router.Tree;
+        if (!tree.IsMapped(subject))
+        {
+            return IsServed(subject);
+        }
+
+        foreach (var (destination, _) in tree.FindDestinations(subject))
+        {
+            if (IsServed(destination))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>The answer of an imported service enters this account with all rights too.</summary>
+    private bool IsServed(ReadOnlySpan<byte> subject) => subject.StartsWith("$JS."u8) || subject.StartsWith("$SYS."u8)
+        || Connection.Account.HasImported(subject)
         || Array.Exists(Connection.Dispatcher.Match(subject).Internals, static own => own.Subscriber is { IsSilent: false });
 
     private void AcknowledgeIfVerbose()

@@ -31,6 +31,9 @@ public sealed class ConnectionPermissions : IPublishRights
     /// <summary>The permissions as they were given.</summary>
     public UserPermissions Granted => _rules.Permissions;
 
+    /// <summary>Whether the client may answer the requests that it receives, on whatever subject they name.</summary>
+    public bool MayAnswer => _replies is not null;
+
     /// <summary>Whether the client may publish to a subject. Called only by the connection's read loop.</summary>
     public bool AllowPublish(ReadOnlySpan<byte> subject) =>
         _publish is null || _publish.Allow(subject) || (_replies is not null && _replies.TryTake(subject));

@@ -55,15 +55,20 @@ public sealed class ClientRequests
     {
         var requests = new ClientRequests(services, pages);
 
-        // A subscription ends with its account's router.
-        requests._accounts.Serve(requests.Subscribe, static _ => { });
+        // An account that is deleted and comes back may have the same router.
+        var subscriptions = new Dictionary<Account, InternalSubscription>();
+        requests._accounts.Serve(account => subscriptions.Add(account, requests.Subscribe(account)), account =>
+        {
+            subscriptions.Remove(account, out var subscription);
+            account.Router.Unsubscribe(subscription!);
+        });
         if (requests._accounts.System != requests._accounts.Global)
         {
             requests.Subscribe(requests._accounts.System);
         }
     }
 
-    private void Subscribe(Account account) =>
+    private InternalSubscription Subscribe(Account account) =>
         account.Router.Subscribe(Encoding.UTF8.GetBytes(Prefix + ">"), new Subscriber(this, account), scope: InterestScope.Unannounced);
 
     private sealed class Subscriber(ClientRequests owner, Account account) : IInternalSubscriber

@@ -98,6 +98,8 @@ public sealed class AimedOutputTests(AimedOutputTests.Servers servers) : IClassF
     [InlineData("$JS.API.CONSUMER.MSG.NEXT.{0}.reader")]
     [InlineData("$SYS.REQ.USER.INFO")]
     [InlineData("{0}")]
+    [InlineData("mapped.{0}")]
+    [InlineData("other.INFO")]
     public async Task Server_does_not_answer_into_a_stream_that_the_user_may_not_publish_to(string form)
     {
         var guest = await servers.Hub.ConnectAsync("guest");
@@ -109,6 +111,25 @@ public sealed class AimedOutputTests(AimedOutputTests.Servers servers) : IClassF
         await guest.RoundTripAsync();
         Assert.Contains("Permissions Violation for Publish with Reply", Assert.Single(guest.Errors), StringComparison.Ordinal);
         Assert.Equal(1, await ReadStateAsync(guest, "last_seq"));
+    }
+
+    [Theory]
+    [InlineData("$JS.API.STREAM.PURGE.{0}")]
+    [InlineData("kept.{0}.a")]
+    public async Task Service_gains_no_right_by_a_request_to_itself(string form)
+    {
+        var (ann, service) = (await servers.Hub.ConnectAsync("ann"), await servers.Hub.ConnectAsync("service"));
+        await FillAsync(ann, """ "max_msgs_per_subject":1 """);
+        var (own, forbidden) = (service.Subscribe("service." + _own), form.Replace("{0}", _kept, StringComparison.Ordinal));
+
+        service.Publish(own.Subject, [], forbidden);
+        service.Publish(forbidden, []);
+
+        await service.RoundTripAsync();
+        Assert.Equal(2, service.Errors.Count);
+        service.Publish(own.Subject, [], "answers." + _own);
+        Assert.Equal("answers." + _own, (await own.NextAsync()).ReplyTo);
+        Assert.Equal((1, 1), (await ReadStateAsync(ann, "messages"), await ReadStateAsync(ann, "last_seq")));
     }
 
     [Theory]
@@ -197,9 +218,20 @@ public sealed class AimedOutputTests(AimedOutputTests.Servers servers) : IClassF
                   SHOP {
                     jetstream: enabled
                     exports: [ { stream: "kept.>" } ]
-                    users: [ { user: ann, password: ann }, { user: guest, password: guest, permissions { publish { deny: [ "kept.>", "_INBOX.>" ] } } } ]
+                    imports: [ { service: { account: OTHER, subject: "$JS.API.INFO" }, to: "other.INFO" } ]
+                    mappings { "mapped.*": "$1" }
+                    users: [
+                      { user: ann, password: ann }
+                      { user: guest, password: guest, permissions { publish { deny: [ "kept.>", "_INBOX.>" ] } } }
+                      { user: service, password: service, permissions { publish: "service.>", allow_responses: true } }
+                    ]
                   }
-                  OTHER { jetstream: enabled, imports: [ { stream: { account: SHOP, subject: "kept.>" } } ], users: [ { user: importer, password: importer } ] }
+                  OTHER {
+                    jetstream: enabled
+                    exports: [ { service: "$JS.API.INFO" } ]
+                    imports: [ { stream: { account: SHOP, subject: "kept.>" } } ]
+                    users: [ { user: importer, password: importer } ]
+                  }
                 }
                 """);
             await Leaf.StartAsync($"{Leaf.JetStream("leaf")}leafnodes {{ remotes: [ {{ url: {Hub.Url("ann")} }} ] }}");

@@ -32,6 +32,34 @@ public sealed class AccessTests(TestCertificates certificates) : IClassFixture<T
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task Account_that_was_removed_and_put_back_serves_each_request_once()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await StartAsync(directory, Users);
+        await using (var before = await NatsConnection.ConnectAsync(server.Port, user: "west"))
+        {
+            await AskAsync(before, "streams", "", 200);
+        }
+
+        foreach (var configuration in (string[])[Users.Replace("WEST", "NORTH", StringComparison.Ordinal), Users])
+        {
+            await File.WriteAllTextAsync(directory.File("server.conf"), configuration, Cancellation);
+            var reloaded = server.WaitForNewLogAsync("Reloaded server configuration");
+            server.Reload();
+            await reloaded;
+        }
+
+        await using var west = await NatsConnection.ConnectAsync(server.Port, user: "west");
+        var answers = west.Subscribe("answers");
+
+        // This one is refused while the server reads it, so each answer comes before the PONG.
+        west.Publish("$JS.API.BAYOU.next", "unknown"u8, answers.Subject);
+        await answers.NextAsync();
+        await west.RoundTripAsync();
+        Assert.Null(answers.TakeOrNull());
+    }
+
+    [Fact]
     public async Task Users_of_the_client_port_have_their_own_rights()
     {
         using var directory = new TemporaryDirectory();

@@ -121,6 +121,27 @@ public sealed class AccountTests : IDisposable
     }
 
     [Fact]
+    public void UnansweredRequestsOfOneImporter_CostNoOtherItsAnswer()
+    {
+        var options = Sharing(new() { Account = "EAST", Subject = "price", IsService = true }, new ExportOptions { Subject = "price", IsService = true });
+        _accounts.Apply(options);
+        _east.Subscribe("price");
+        _west.Subscribe("inbox");
+        Publish(_west, "price", "inbox");
+        var (replies, flooding) = (_accounts.Find("EAST")!.Replies, _accounts.GetOrAdd("NORTH").Replies);
+        var first = replies.Expect(flooding, "inbox"u8, options.Accounts[0].Exports[0]);
+        for (var count = 0; count < ServiceReplies.MaxCount; count++)
+        {
+            replies.Expect(flooding, "inbox"u8, options.Accounts[0].Exports[0]);
+        }
+
+        Publish(_east, _east.Transport.Written.Split(' ')[3]);
+
+        Assert.Equal("MSG inbox 1 0\r\n\r\n", _west.Transport.Written);
+        Assert.True(replies.IsAbandoned(first));
+    }
+
+    [Fact]
     public void SubscriptionOfTheServer_GetsAnImportedStream_OnlyWhileItIsImported()
     {
         var importing = Sharing(new ImportOptions { Account = "EAST", Subject = "d.>" }, new ExportOptions { Subject = "d.>" });
