@@ -164,7 +164,7 @@ public sealed record SiloSummary
     /// <summary>Number of channels that the silo leads.</summary>
     public int Leaders { get; init; }
 
-    /// <summary>Number of channels that the silo leads and another silo is to have a replica of. A drain waits for these.</summary>
+    /// <summary>Number of channels that the silo leads and another silo, neither drained nor down, is to have a replica of. A drain waits for these.</summary>
     public int MovableLeaders { get; init; }
 
     /// <summary>Number of channels whose only replica is on this silo, so that no other silo can lead them.</summary>

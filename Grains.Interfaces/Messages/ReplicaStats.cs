@@ -50,6 +50,10 @@ public sealed record ReplicaStats
     /// <summary>Whether the replica stays behind, since the limit of its server leaves no room for the stream.</summary>
     [Id(12)]
     public bool AwaitsRoom { get; init; }
+
+    /// <summary>The bytes that the replica counts against the limit of its server; 0 from a server before 0.5.0.</summary>
+    [Id(13)]
+    public long Bytes { get; init; }
 }
 
 /// <summary>The log position of a group's member, as far as the leader knows.</summary>

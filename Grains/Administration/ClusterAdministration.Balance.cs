@@ -32,6 +32,7 @@ public sealed partial class ClusterAdministration
         var zones = after.ZonesBy(host.ZoneTag);
         var exposed = after.Channels.Values.Count(placement => placement.Replicas.Count > 1 && zones.FindFatal(placement.Replicas).Any());
         List<string> warnings = [.. absent.Select(silo => $"{known.NameOf(silo)} is down or drained. What has a replica there is not moved.")];
+        warnings.AddRange(FindLackOfRoom(known, after));
         if (exposed > 0)
         {
             warnings.Add($"Streams with several replicas that still depend on one zone: {exposed}. Only three zones and three replicas prevent that.");

@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Grains.Monitoring;
@@ -67,27 +68,15 @@ public sealed partial class ClusterAdministration(
         var staying = ClusterSummarizer.CountOnlyReplicas(known, silo) is > 0 and var count
             ? $" What has its only replica there stays, and is away while it is: {count}."
             : "";
+        var unmovable = known.Metadata.Channels
+            .Where(channel => channel.Value.Replicas.Count > 1 && channel.Value.IsKeptOn(silo) && !ClusterSummarizer.HasOtherLeader(known, channel.Value, silo))
+            .Select(static channel => channel.Key).ToList();
+        staying += unmovable.Count > 0 ? $" It may go on leading {RemovalCheck.Name(unmovable)}, whose other servers are drained or down." : "";
         return entry.IsDrained ? Change.None($"{node} is drained already.{staying}")
             : !known.Metadata.Silos.Active.Any(other => other != silo && known.IsAlive(other) && !known.Metadata.Silos.All[other].IsDrained)
                 ? Change.Refuse($"There is no other live node that could lead what {node} leads.")
             : new Change(new MetadataCommand { DrainSilo = new DrainSilo { Silo = silo.Value } },
                 $"{node} gives up what it leads, and leads nothing until it is added again.{staying}");
-    });
-
-    public Task<AdminResult> AddAsync(string node, bool dryRun) => ChangeInTurnAsync(node, dryRun, (known, summary, silo) =>
-    {
-        if (RemovalCheck.IsFinal(silo, known, summary))
-        {
-            return Change.Refuse($"{node} was removed, and has given up its copies. When it has stopped, start it with an empty data directory.");
-        }
-
-        var command = host.Metadata.WithZones(new MetadataCommand { AdmitSilo = new AdmitSilo { Silo = silo.Value } });
-        var entry = known.Metadata.Silos.All[silo];
-        var isNews = entry.IsDrained || entry.IsLeaving
-            || PlacementDifference.Between(known.Metadata, known.Metadata.Preview(command, out _)).Count > 0;
-        return isNews
-            ? new Change(command, $"{node} takes part in full, and gets its share of the replicas.")
-            : Change.None($"{node} takes part in full already.");
     });
 
     private async Task<bool> AskToTransferAsync(ClusterView known, TransferPlan plan, string node)
@@ -120,7 +109,9 @@ public sealed partial class ClusterAdministration(
         }
 
         var after = known.Metadata.Preview(host.Metadata.WithZones(command), out var result, change.Moves);
+        change.FollowUps.ForEach(next => after.Apply(host.Metadata.WithZones(next)));
         var moves = PlacementDifference.Between(known.Metadata, after);
+        List<string> warnings = [.. change.Warnings, .. FindLackOfRoom(known, after)];
         if (!dryRun && result.Error is null)
         {
             var moved = change.Moves.Count == 0 ? "" : $" Replicas may be moving off {node} already.";
@@ -146,10 +137,10 @@ public sealed partial class ClusterAdministration(
 
         return result.Error is { } error
             ? new AdminResult { Outcome = AdminOutcome.Refused, Message = error }
-            : new AdminResult { Outcome = AdminOutcome.Done, Message = change.Message, Moves = moves, Warnings = change.Warnings };
+            : new AdminResult { Outcome = AdminOutcome.Done, Message = change.Message, Moves = moves, Warnings = warnings };
     });
 
-    /// <summary>A drain changes the leader of the metadata, which the next command may meet. To drain or admit a server twice does no harm.</summary>
+    /// <summary>A drain changes the leader of the metadata, which the next command may meet. To drain, admit or cancel twice does no harm.</summary>
     private async Task<MetadataResult> ProposeAsync(MetadataCommand command)
     {
         try
@@ -157,11 +148,27 @@ public sealed partial class ClusterAdministration(
             return await host.Metadata.ChangeSiloAsync(command);
         }
         catch (ReplicaUnavailableException exception)
-            when (exception.Reason == ReplicaUnavailability.Unknown && command is { DrainSilo: not null } or { AdmitSilo: not null })
+            when (exception.Reason == ReplicaUnavailability.Unknown
+                && command is { DrainSilo: not null } or { AdmitSilo: not null } or { CancelMove: not null })
         {
             return await host.Metadata.ChangeSiloAsync(command);
         }
     }
+
+    /// <summary>Warns of new replicas that do not fit within the limits of their servers. Room that the same plan frees is not counted.</summary>
+    private IEnumerable<string> FindLackOfRoom(ClusterView known, MetadataStateMachine after) =>
+        from channel in after.Channels
+        let before = known.Metadata.Find(channel.Value.Group)
+        where before?.Stream is not null
+        from target in channel.Value.Replicas.Select(static replica => new ReplicaId(replica).Silo)
+        where before.On(target) is null
+        let bytes = before.Replicas.Concat(before.Leaving).Max(replica => known.Find(before.Group.Value, replica)?.Bytes) ?? 0
+        where bytes > 0
+        group (Name: channel.Key, Bytes: bytes) by (Target: target, IsInMemory: before.Stream!.IsInMemory()) into coming
+        where coming.Sum(static one => one.Bytes) > host.Services.Room.LeftOn(coming.Key.Target, known.Own, coming.Key.IsInMemory)
+        select $"The {(coming.Key.IsInMemory ? "max_memory_store" : "max_file_store")} of {known.NameOf(coming.Key.Target)} leaves too little room for "
+            + $"{RemovalCheck.Name([.. coming.Select(static one => one.Name)])}. A move that does not fit waits, and streams there refuse publishes, "
+            + "until you make room or take it back: a removal with \"bayou cluster add\", any other move with the request CANCEL_MOVE.";
 
     private static AdminResult NotFound(string node, ClusterView known)
     {
@@ -256,6 +263,9 @@ public sealed partial class ClusterAdministration(
 
         /// <summary>Are proposed before the command.</summary>
         public List<MoveReplica> Moves { get; init; } = [];
+
+        /// <summary>The commands that <see cref="Finish"/> proposes, as far as the plan is to show their effect.</summary>
+        public List<MetadataCommand> FollowUps { get; init; } = [];
 
         /// <summary>Runs once the command is applied here.</summary>
         public Func<Task> Finish { get; init; } = static () => Task.CompletedTask;

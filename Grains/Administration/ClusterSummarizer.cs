@@ -43,6 +43,11 @@ internal sealed class ClusterSummarizer
     public static int CountOnlyReplicas(ClusterView known, SiloNumber silo) =>
         known.Metadata.Channels.Values.Count(placement => placement.Replicas is [var only] && new ReplicaId(only).Silo == silo);
 
+    /// <summary>Whether a channel is to have a replica on another silo that is neither drained nor down.</summary>
+    public static bool HasOtherLeader(ClusterView known, ChannelPlacement placement, SiloNumber silo) => placement.Replicas
+        .Select(static replica => new ReplicaId(replica).Silo)
+        .Any(other => other != silo && !known.Metadata.Silos.All[other].IsDrained && known.StateOf(other) != SiloState.Dead);
+
     private SiloSummary SiloOf(SiloNumber silo, Func<string, string?> addressOf)
     {
         var entry = _known.Metadata.Silos.All[silo];
@@ -61,7 +66,7 @@ internal sealed class ClusterSummarizer
             Level = _known.LevelOf(silo),
             Leaders = _leaders.Values.Count(leader => leader.Group != GroupId.Metadata.Value && new ReplicaId(leader.Replica).Silo == silo),
             MovableLeaders = _known.Metadata.Channels.Values.Count(placement =>
-                LeaderOf(placement.Group.Value)?.Silo == silo && placement.Replicas.Any(replica => new ReplicaId(replica).Silo != silo)),
+                LeaderOf(placement.Group.Value)?.Silo == silo && HasOtherLeader(_known, placement, silo)),
             OnlyReplicas = CountOnlyReplicas(_known, silo),
             Replicas = _known.Metadata.Channels.Values.Count(placement => placement.On(silo) is not null),
         };

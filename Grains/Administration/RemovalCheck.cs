@@ -61,7 +61,7 @@ internal static class RemovalCheck
                 && !(known.HasMajority([.. placement.Replicas]) && known.HasMajority([.. channel.Value.Replicas])))
             .Select(channel => channel.Key)
             .ToList();
-        return lost.Count == 0 ? null : $"Without {name} there would be no majority of live replicas of {Name(lost, MaxNamed)}.";
+        return lost.Count == 0 ? null : $"Without {name} there would be no majority of live replicas of {Name(lost)}.";
     }
 
     /// <summary>Consequences of a removal that the operator has to decide on.</summary>
@@ -177,7 +177,7 @@ internal static class RemovalCheck
             && 2 * voters.Count(voter => voter.State is not (ReplicaState.Down or ReplicaState.Unknown) && !damaged.Contains(voter.NodeId)) <= voters.Count;
     }
 
-    private static string Name(List<string> channels, int limit) =>
+    public static string Name(List<string> channels, int limit = MaxNamed) =>
         string.Join(", ", channels.Take(limit).Select(static channel => new ChannelName(channel).Described))
         + (channels.Count > limit ? $" and {channels.Count - limit} more" : "");
 

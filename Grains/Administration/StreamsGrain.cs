@@ -238,7 +238,7 @@ public sealed partial class StreamsGrain(
         return result.Outcome is AdminOutcome.Done or AdminOutcome.Unchanged ? null : result.Message;
     }
 
-    /// <summary>The refusal of a stream for whose replicas too few silos have its tags; null if there are enough.</summary>
+    /// <summary>The refusal of a stream for whose replicas too few silos have its tags; null if there are enough, or it is placed so already.</summary>
     private async Task<StreamChange?> CheckTagsAsync(StreamSettings stream)
     {
         if (await host.RequireLevelAsync(FormatLevels.Placement) is { } obstacle)
@@ -247,7 +247,7 @@ public sealed partial class StreamsGrain(
         }
 
         await silos.GatherTagsAsync();
-        var unmet = await host.Metadata.QueryAsync(machine => machine.Silos.FindUnmetTags(stream.Tags!, stream.Replicas));
+        var unmet = await host.Metadata.QueryAsync(machine => machine.IsPlacedAs(stream) ? null : machine.Silos.FindUnmetTags(stream.Tags!, stream.Replicas));
         return unmet is null ? null : new StreamChange(StreamOutcome.NoServers) { UnmetTags = unmet };
     }
 
@@ -299,7 +299,7 @@ public sealed partial class StreamsGrain(
             await host.RequireLevelAsync(FormatLevels.EncryptedHeaders);
         }
 
-        if (host.Metadata.HasDrained)
+        if (host.Metadata.HasDrained || host.Metadata.FindWithoutRoom(stream).Count > 0)
         {
             // Below this level no command can name the silos to avoid. During an upgrade the stream is created anyway.
             await host.RequireLevelAsync(FormatLevels.Resizing);
@@ -331,8 +331,10 @@ public sealed partial class StreamsGrain(
             }
 
             // A single server keeps a placement in the configuration and ignores it, as nats-server does.
-            stream = host.Services.Peers.Current.Silos.Count > 1 ? stream : stream with { Tags = null };
-            if (((stream.Tags is null ? null : await CheckTagsAsync(stream)) ?? await CheckExcludedAsync(stream)) is { } refusal)
+            // One that was part of a cluster keeps the tags that a stream has, for the servers that will join.
+            var isAlone = host.Services.Peers.Current.Silos.Count <= 1;
+            stream = !isAlone || (stream.Tags is { } tags && Find(stream.Name)?.Tags?.SequenceEqual(tags) == true) ? stream : stream with { Tags = null };
+            if (((isAlone || stream.Tags is null ? null : await CheckTagsAsync(stream)) ?? await CheckExcludedAsync(stream)) is { } refusal)
             {
                 return refusal;
             }

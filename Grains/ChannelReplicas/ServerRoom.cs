@@ -86,6 +86,9 @@ internal sealed class ServerRoom
         /// <summary>Whether the last snapshot did not fit, and the replica has applied nothing since. Any thread.</summary>
         public bool AwaitsRoom => _awaitsRoom;
 
+        /// <summary>The bytes that count against the limit.</summary>
+        public long Bytes => _bytes;
+
         /// <summary>This server's limit for the stream's kind of storage; null for none.</summary>
         public long? Limit => room.Limit(_isInMemory);
 

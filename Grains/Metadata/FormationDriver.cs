@@ -79,6 +79,7 @@ internal sealed class FormationDriver(
             {
                 var word = formation.WordTo(peer);
                 word.Level = (uint)services.Level.Known;
+                word.Tags.Add(cluster.ReadTags());
                 Send(peer, word);
             }
 
@@ -284,14 +285,14 @@ internal sealed class FormationDriver(
         }
         else if (word.Joins)
         {
-            answer.Refusal = TakeIn(asker, word.Level) ?? string.Empty;
+            answer.Refusal = TakeIn(asker, word.Level, word.Tags) ?? string.Empty;
         }
 
         Send(peer, answer);
     }
 
     /// <summary>Starts to admit a silo to the cluster; returns the reason if it is refused.</summary>
-    private string? TakeIn(PeerIdentity asker, uint knownLevel)
+    private string? TakeIn(PeerIdentity asker, uint knownLevel, IReadOnlyList<string> tags)
     {
         var level = _metadata!.Machine.Level;
         if (Math.Max(1, knownLevel) < level)
@@ -312,10 +313,18 @@ internal sealed class FormationDriver(
             _isChanging = true;
             _ = ChangeAsync(isOnly && level < FormatLevels.Growth
                 ? owner.RequireLevelAsync(FormatLevels.Growth)
-                : _metadata.RegisterSiloAsync(asker, bearer, level > 1 ? knownLevel : 0));
+                : RegisterAsync());
         }
 
         return null;
+
+        // A new silo gets the replicas that streams lack at once, so a tag that forbids that must come with it. If the level cannot be had, it joins without.
+        async Task RegisterAsync()
+        {
+            var isExcluded = bearer == SiloNumber.None && SiloRegistry.Excludes(tags) && knownLevel >= FormatLevels.ExcludedServers
+                && await owner.RequireLevelAsync(FormatLevels.ExcludedServers) is null;
+            await _metadata.RegisterSiloAsync(asker, bearer, level > 1 || isExcluded ? knownLevel : 0, isExcluded ? tags : null);
+        }
     }
 
     private async Task ChangeAsync(Task change)

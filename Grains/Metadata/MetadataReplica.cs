@@ -13,10 +13,10 @@ namespace Bayou.Grains.Metadata;
 /// <summary>The metadata group on this silo: silos, channels and where they are, and the rows of grain state.</summary>
 public sealed partial class MetadataReplica : IReplicatedStateMachine
 {
+    internal const int MovesAtOnce = 256;
+
     /// <summary>Ticks between two checks for leaving silos that hold nothing any more.</summary>
     private const int ForgetTicks = 10;
-
-    private const int MovesAtOnce = 256;
 
     private readonly CommandRouter _router;
     private readonly Action<MetadataStateMachine> _onPlacement;
@@ -133,12 +133,21 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     });
 
     /// <summary>Creates a stream with its channel; where there is a channel of that name, it stays as it is. Needs level 2.</summary>
-    internal Task<MetadataResult> CreateStreamAsync(StreamSettings stream, StorageQuota? quota = null)
+    internal async Task<MetadataResult> CreateStreamAsync(StreamSettings stream, StorageQuota? quota = null)
     {
         var command = CreationOf(stream, quota);
-        command.Absent.Add(Avoided(stream.Replicas, stream.Tags));
-        return ProposeAsync(new MetadataCommand { CreateChannel = command });
+        command.Absent.Add(_services.Level.InForce >= FormatLevels.Resizing && FindWithoutRoom(stream) is [_, ..] full
+            ? await QueryAsync(machine => Avoided(machine, stream, full))
+            : Avoided(stream.Replicas, stream.Tags));
+        return await ProposeAsync(new MetadataCommand { CreateChannel = command });
     }
+
+    /// <summary>The silos whose limits leave no room for a new stream; none on a single server, which has no choice. Any thread.</summary>
+    internal List<ulong> FindWithoutRoom(StreamSettings stream) => _services.Peers.Current is { Silos.Count: > 1 } peers
+        ? [.. from silo in peers.Silos.Keys
+              where !_services.Room.Takes(silo, peers.Own, stream.IsInMemory(), Math.Max(1, stream.MaxBytes))
+              select silo.Value]
+        : [];
 
     /// <inheritdoc cref="ChannelDirectory.Check"/>
     internal Task<MetadataResult?> CheckNewStreamAsync(StreamSettings stream, StorageQuota? quota) =>
@@ -223,18 +232,20 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
 
     /// <summary>
     /// Admits a silo in place of <paramref name="replaced"/>, and returns its number. The number is none if another silo has taken that place, or if the silo
-    /// does not know the format level in force by then.
+    /// does not know the format level in force by then. Tags need <see cref="FormatLevels.ExcludedServers"/>.
     /// </summary>
-    internal Task<MetadataResult> RegisterSiloAsync(PeerIdentity silo, SiloNumber replaced, uint knownLevel) => ProposeAsync(new MetadataCommand
-    {
-        RegisterSilo = new RegisterSilo
+    internal Task<MetadataResult> RegisterSiloAsync(PeerIdentity silo, SiloNumber replaced, uint knownLevel, IEnumerable<string>? tags = null) =>
+        ProposeAsync(new MetadataCommand
         {
-            Name = silo.Name,
-            Silo = ByteString.CopyFrom(silo.Silo.ToByteArray()),
-            Replaced = replaced.Value,
-            KnownLevel = knownLevel,
-        },
-    });
+            RegisterSilo = new RegisterSilo
+            {
+                Name = silo.Name,
+                Silo = ByteString.CopyFrom(silo.Silo.ToByteArray()),
+                Replaced = replaced.Value,
+                KnownLevel = knownLevel,
+                Tags = { tags ?? [] },
+            },
+        });
 
     /// <summary>Makes a replica start over under a new id.</summary>
     internal Task<MetadataResult> RenewReplicaAsync(GroupId group, ReplicaId replica) => ProposeAsync(new MetadataCommand
@@ -398,6 +409,18 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
         && Absent().Union(_drained).Order().ToList() is var both && _services.Peers.Current.Silos.Count - both.Count >= Math.Max(1, replicas)
             ? both
             : Avoided();
+
+    /// <summary>The same for a new stream for which some silos have no room. It avoids those too, if the others suffice for its tags and zones.</summary>
+    private List<ulong> Avoided(MetadataStateMachine machine, StreamSettings stream, List<ulong> full)
+    {
+        List<ulong> usual = [.. Avoided(stream.Replicas, stream.Tags)], all = [.. usual.Union(full).Order()];
+        var others = machine.Silos.Active
+            .Where(silo => !all.Contains(silo.Value) && machine.Silos.Suits(silo, stream.Tags) && !machine.IsExcluded(silo)).ToList();
+        return usual.Count == 0
+            || (others.Count >= Math.Max(1, stream.Replicas) && machine.ZonesBy(_services.Options.ZoneTag).For(stream.Tags).Suffice(others, stream.Replicas))
+                ? all
+                : usual;
+    }
 
     private bool HasToNote => Unnoted().Any() || DueLevel is not null || DueRenames.Any();
 

@@ -101,7 +101,7 @@ public sealed class MetadataStateMachine
         var machine = new MetadataStateMachine { StreamingId = streamingId };
         foreach (var founder in founders)
         {
-            machine.Register(founder, SiloNumber.None, knownLevel: 1);
+            machine.Register(founder, SiloNumber.None, knownLevel: 1, tags: []);
         }
 
         machine._silos.NoteFounders();
@@ -132,7 +132,7 @@ public sealed class MetadataStateMachine
                 PlacementVersion++;
                 return Register(
                     new PeerIdentity(command.RegisterSilo.Name, new Guid(command.RegisterSilo.Silo.Span)), new SiloNumber(command.RegisterSilo.Replaced),
-                    Math.Max(1, (int)command.RegisterSilo.KnownLevel));
+                    Math.Max(1, (int)command.RegisterSilo.KnownLevel), [.. command.RegisterSilo.Tags]);
             case MetadataCommand.CommandOneofCase.RenewReplica:
                 PlacementVersion++;
                 return Renew(new GroupId(command.RenewReplica.Group), new ReplicaId(command.RenewReplica.Replica));
@@ -241,6 +241,11 @@ public sealed class MetadataStateMachine
         return stream.Replicas > (placement?.Wanted ?? 0) && byIsBarred.Contains(true) && byIsBarred[false].Count() < stream.Replicas;
     }
 
+    /// <summary>Whether a stream exists, and has these tags and this number of replicas already.</summary>
+    internal bool IsPlacedAs(StreamSettings stream) =>
+        Channels.GetValueOrDefault(StreamChannels.ChannelOf(stream)) is { Stream: { } known } placement && placement.Wanted == stream.Replicas
+        && (known.Tags ?? []).SequenceEqual(stream.Tags ?? []);
+
     /// <inheritdoc cref="ChannelDirectory.HasReturned"/>
     internal bool HasReturned(GroupId group, ReplicaId replica) => _channels.HasReturned(group, replica);
 
@@ -300,7 +305,7 @@ public sealed class MetadataStateMachine
         return command;
     }
 
-    private MetadataResult Register(PeerIdentity identity, SiloNumber expected, int knownLevel)
+    private MetadataResult Register(PeerIdentity identity, SiloNumber expected, int knownLevel, string[] tags)
     {
         if (_silos.Find(identity.Silo) is var known && known != SiloNumber.None)
         {
@@ -313,6 +318,7 @@ public sealed class MetadataStateMachine
         }
 
         var number = _silos.Add(identity, out var replaced);
+        _silos.Change(number, entry => entry with { Tags = tags.Length > 0 ? tags : null });
         var replica = new ReplicaId(number).Value;
         if (replaced != SiloNumber.None)
         {

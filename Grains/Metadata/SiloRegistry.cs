@@ -34,6 +34,9 @@ internal sealed class SiloRegistry
     /// <summary>The silos that the cluster began with, as they were then.</summary>
     public IEnumerable<PeerIdentity> Founders => _silos.Where(pair => pair.Key.Value <= _founders).Select(pair => pair.Value.Identity);
 
+    /// <summary>Whether any silo has told its tags.</summary>
+    public bool AreTagged => _silos.Values.Any(static silo => silo.Tags is not null);
+
     public SiloNumber Find(Guid silo) => _silos.FirstOrDefault(pair => pair.Value.Identity.Silo == silo).Key;
 
     /// <summary>

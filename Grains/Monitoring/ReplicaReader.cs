@@ -83,6 +83,7 @@ public sealed class ReplicaReader(ReplicaHost host, IServerTroubles? troubles = 
         IsDamaged = replica.IsDamaged,
         IsStopped = replica.IsStopped,
         AwaitsRoom = host.FindChannel(replica.Group) is { Room.AwaitsRoom: true },
+        Bytes = host.FindChannel(replica.Group)?.Room.Bytes ?? 0,
         IsAsleep = replica.Asleep is not null,
         Voters = replica.Membership.Voters,
         VotersOutgoing = replica.Membership.VotersOutgoing,

@@ -27,6 +27,9 @@ public sealed partial class ReplicaHost
     /// <summary>This silo's tags as the metadata have them; null if it has not told them.</summary>
     private volatile IReadOnlyList<string>? _toldTags;
 
+    /// <summary>Whether any silo has told its tags.</summary>
+    private volatile bool _areTagsUsed;
+
     /// <summary>Formats up to this level may be written. Any thread.</summary>
     public int Level => _services.Level.InForce;
 
@@ -176,11 +179,14 @@ public sealed partial class ReplicaHost
         }
     }
 
-    /// <summary>Other tags are told when a stream asks for some. None asks for a zone or <c>!jetstream</c>, so the silo tells of those by itself.</summary>
+    /// <summary>
+    /// Tags are first told when a stream asks for some. None asks for a zone or <c>!jetstream</c>, so the silo tells of those by itself. From then on it tells
+    /// each change, since removals and moves go by the tags in the metadata.
+    /// </summary>
     private void FollowTags()
     {
         if (_tagTicks++ % TicksBetweenTagChecks == 0 && _services.SettingsKnown.Task.IsCompleted && _tellingNews.IsCompleted
-            && (IsExclusionNews || IsZoneNews))
+            && (IsExclusionNews || IsTagNews))
         {
             _tellingNews = TellNewsAsync();
         }
@@ -188,7 +194,7 @@ public sealed partial class ReplicaHost
 
     private bool IsExclusionNews => SiloRegistry.Excludes(Tags) != _isExcluded && _services.Peers.Current.Silos.Count > 1;
 
-    private bool IsZoneNews => HasZones && Level >= FormatLevels.Placement && _toldTags?.SequenceEqual(Tags) != true;
+    private bool IsTagNews => (HasZones || _areTagsUsed) && Level >= FormatLevels.Placement && _toldTags?.SequenceEqual(Tags) != true;
 
     private bool HasZones => ZoneTag.Length > 0 && _services.Peers.Current.Silos.Count > 1;
 
@@ -196,7 +202,7 @@ public sealed partial class ReplicaHost
     {
         try
         {
-            if (IsZoneNews || (IsExclusionNews && await RequireLevelAsync(FormatLevels.ExcludedServers) is null))
+            if ((IsExclusionNews && await RequireLevelAsync(FormatLevels.ExcludedServers) is null) || IsTagNews)
             {
                 await TellTagsAsync();
             }
@@ -240,6 +246,13 @@ public sealed partial class ReplicaHost
             return placement.Stream is { } known && known.Config.AsSpan().SequenceEqual(stream.Config)
                 ? await Metadata.UpdateStreamAsync(stream)
                 : MetadataResult.Refused(obstacle);
+        }
+
+        // Placing the stream anew would drop its replicas on servers that have lost its tags, with nothing in their place. 0 leaves them as they are.
+        if (stream.Tags is { } tags
+            && await Metadata.QueryAsync(machine => machine.IsPlacedAs(stream) && machine.Silos.FindUnmetTags(tags, stream.Replicas) is not null))
+        {
+            stream = stream with { Replicas = 0 };
         }
 
         var peers = _services.Peers.Current;

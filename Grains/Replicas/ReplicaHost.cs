@@ -96,6 +96,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
                 IsolatesFaults = environment.IsolatesFaults,
             };
         (_services.Room.Own, _services.Room.Shared) = (_channels.Room.BytesFor, _channels.Room.SharedBytes);
+        _services.Room.Refuses = isInMemory => ByteLimit(isInMemory) == 0;
         Subscriptions = new SubscriptionLink(_services, _channels, WorkerOf);
         Pins = new BackupPins(_services, _workers, _channels);
         _router = new CommandRouter(_services, ReplicaOf, WorkerOf);
@@ -279,8 +280,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
                 await metadata.PassBarrierAsync();
 
                 // Tags are in the metadata only once a stream has asked for some, or there are zones.
-                if ((ZoneTag.Length > 0 && Level >= FormatLevels.Placement)
-                    || await metadata.QueryAsync(static machine => machine.Silos.All.Values.Any(static silo => silo.Tags is not null)))
+                if ((ZoneTag.Length > 0 && Level >= FormatLevels.Placement) || await metadata.QueryAsync(static machine => machine.Silos.AreTagged))
                 {
                     await TellTagsAsync();
                 }
@@ -517,6 +517,7 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
 
         _isExcluded = machine.IsExcluded(own);
         _toldTags = machine.Silos.All[own].Tags;
+        _areTagsUsed = machine.Silos.AreTagged;
         _balance.IsExempt = machine.Silos.All[own] is { IsDrained: true } or { IsLeaving: true };
 
         // The change that takes this silo's vote away may need that vote.

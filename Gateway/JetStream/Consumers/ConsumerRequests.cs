@@ -204,7 +204,9 @@ internal sealed class ConsumerRequests(
     private async Task<object> OnCreationAsync(
         ApiSubject subject, ReadOnlyMemory<byte> body, Func<ConsumerCreateRequest, StreamSettings, Task<object>> handle) =>
         ConsumerCreateRequest.Read(subject, body.Span, out var request)
-        ?? (request.Config.Replicas > 1 && streams.Account.ServerCount == 1 ? ApiErrors.StreamReplicasNotSupported : null)
+        ?? (request.Config.Replicas > 1 && streams.Account.ServerCount == 1 && streams.Account.FindInCatalog(subject.Stream) is not { Replicas: > 1 }
+            ? ApiErrors.StreamReplicasNotSupported
+            : null)
         ?? await OnStreamAsync(subject.Stream, stream =>
             stream.Allows(UseOf(request.Config)) ? handle(request, stream) : Task.FromResult<object>(ApiErrors.StreamNotOpen(stream.Phase)));
 

@@ -26,7 +26,9 @@ internal static class StreamRules
     /// Checks a new stream against the name in the request's subject, and gives the configuration to store if there is no error. An existing stream is no error
     /// if it has <see cref="StreamConfig.IsSameAs">the same configuration</see>; one with <see cref="SubjectNames.Overlap">overlapping subjects</see> is.
     /// </summary>
-    public static ApiError? Create(string name, StreamConfig requested, JetStreamLimits limits, out StreamConfig stored, StreamLookup? find = null)
+    /// <remarks>The stream of that name has <paramref name="currentReplicas"/>, if there is one. For a restore, the lookup gives the backup instead.</remarks>
+    public static ApiError? Create(
+        string name, StreamConfig requested, JetStreamLimits limits, out StreamConfig stored, StreamLookup? find = null, int currentReplicas = 0)
     {
         var error = Check(requested, limits, find, out stored);
         return requested switch
@@ -35,7 +37,7 @@ internal static class StreamRules
             _ when SubjectNames.HasPathSeparator(name) => StreamNameContainsPathSeparators,
             { Sealed: true } => StreamInvalidConfig("stream configuration for create can not be sealed"),
             { MirrorDirect: true, Mirror: null } => StreamInvalidConfig("stream has no mirror but does have mirror direct"),
-            _ => error ?? CheckPlacement(stored, limits) ?? CheckFilters(stored, find?.Invoke(name)) ?? CheckStart(stored, find?.Invoke(name)),
+            _ => error ?? CheckPlacement(stored, limits, currentReplicas) ?? CheckFilters(stored, find?.Invoke(name)) ?? CheckStart(stored, find?.Invoke(name)),
         };
     }
 
@@ -59,7 +61,7 @@ internal static class StreamRules
             ?? (changed.Mirror is null || HasSameMirror(current, changed) ? null : StreamMirrorNotUpdatable)
             ?? Invalid(FeatureRules.FindForbiddenChange(current, changed))
             ?? (HasNewLimit(current.ConsumerLimits, changed.ConsumerLimits) ? CheckConsumers(changed.ConsumerLimits, consumers) : null)
-            ?? CheckPlacement(changed, limits)
+            ?? CheckPlacement(changed, limits, current.Replicas)
             ?? (SourceRules.FindWrongFilter(changed) is { } mistake ? StreamUpdate(mistake) : null);
     }
 
@@ -184,11 +186,13 @@ internal static class StreamRules
         _ => null,
     };
 
-    /// <summary>Checks replicas and placement. A single server stores a placement and ignores it, as nats-server does.</summary>
-    private static ApiError? CheckPlacement(StreamConfig config, JetStreamLimits limits) => config switch
+    /// <summary>
+    /// Checks replicas and placement. A stream keeps its number of replicas when the cluster loses servers. A single server stores a placement and ignores it,
+    /// as nats-server does.
+    /// </summary>
+    private static ApiError? CheckPlacement(StreamConfig config, JetStreamLimits limits, int currentReplicas) => config switch
     {
-        { Replicas: > 1 } when limits.MaxReplicas == 1 => StreamReplicasNotSupported,
-        _ when config.Replicas > limits.MaxReplicas => ClusterNoPeers,
+        _ when config.Replicas > Math.Max(limits.MaxReplicas, currentReplicas) => limits.MaxReplicas == 1 ? StreamReplicasNotSupported : ClusterNoPeers,
         { Placement.Cluster: { } cluster } when limits is { MaxReplicas: > 1, IsInSuperCluster: false } && cluster != limits.ClusterName => ClusterNoPeers,
         _ => null,
     };

@@ -184,12 +184,14 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     }
 
     /// <inheritdoc cref="IStreamsGrain.CheckAsync"/>
-    public Task<StreamChange> CheckAsync(StreamSettings stream) => Streams.CheckAsync(stream);
-
-    /// <summary>The same as a dry run, which older servers are not asked for.</summary>
-    public async Task<StreamChange> TryOutAsync(StreamSettings stream, bool isNew) => catalog.KnownLevel < FormatLevels.DryRuns
-        ? new StreamChange(StreamOutcome.Done)
-        : Shown(await LeaderCalls.RetryAsync(time, () => Streams.CheckAsync(WithKeys(stream), isNew, isDryRun: true)));
+    /// <remarks>Older servers are not asked for a dry run. The channel of an existing stream has its key already.</remarks>
+    public async Task<StreamChange> CheckAsync(StreamSettings stream, bool isNew, bool isDryRun)
+    {
+        stream = isNew ? WithKeys(stream) : stream with { Name = KeyOf(stream.Name) };
+        return isDryRun && catalog.KnownLevel < FormatLevels.DryRuns
+            ? new StreamChange(StreamOutcome.Done)
+            : Shown(await LeaderCalls.RetryAsync(time, () => Streams.CheckAsync(stream, isNew, isDryRun)));
+    }
 
     public async Task<IReadOnlyList<StreamSettings>> ListAsync() =>
         [.. (await Streams.ListAsync()).Where(stream => stream.Allows(StreamUse.Find) && ChannelKey.Parse(stream.Name).Account == Name).Select(Shown)];

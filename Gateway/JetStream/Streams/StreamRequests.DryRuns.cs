@@ -17,7 +17,7 @@ internal sealed partial class StreamRequests
         }
 
         var settings = SettingsCodec.ToSettings(config, ChannelMetadataKeys.ChannelOf(config), created: 0);
-        return await account.TryOutAsync(settings, isNew: true) switch
+        return await account.CheckAsync(settings, isNew: true, isDryRun: true) switch
         {
             { Outcome: StreamOutcome.Done } => await CheckSubjectsAsync(name, settings.Subjects),
             { Outcome: StreamOutcome.Exists, Stream: { } existing } when StreamRules.Repeats(config, ConfigOf(existing, config)) => null,
@@ -57,11 +57,11 @@ internal sealed partial class StreamRequests
     private static bool HasNewTags(StreamSettings stream, StreamConfig config) =>
         !(config.Placement?.Tags ?? []).SequenceEqual(SettingsCodec.ConfigOf(stream).Placement?.Tags ?? []);
 
-    private async Task<ApiError?> CheckServersAsync(StreamSettings stream, StreamConfig config) =>
-        await account.TryOutAsync(SettingsCodec.ToSettings(config, stream.Channel, stream.Created), isNew: false)
-            is { Outcome: StreamOutcome.NoServers } refusal ? ErrorOf(refusal)
-        : HasNewTags(stream, config) ? CheckOwnTags(config)
-        : null;
+    /// <summary>Why this cluster lacks the servers for an update; null if it has them. A check that is no dry run may put a format level into force.</summary>
+    private async Task<ApiError?> CheckServersAsync(StreamSettings stream, StreamConfig config, bool isDryRun = true) =>
+        (HasNewTags(stream, config) ? CheckOwnTags(config) : null)
+        ?? (await account.CheckAsync(SettingsCodec.ToSettings(config, stream.Channel, stream.Created), isNew: false, isDryRun)
+            is { Outcome: StreamOutcome.NoServers } refusal ? ErrorOf(refusal) : null);
 
     /// <summary>Checks the servers and the subjects of an update.</summary>
     private async Task<ApiError?> CheckStayingAsync(StreamSettings stream, StreamConfig config)

@@ -47,11 +47,6 @@ internal sealed partial class StreamRequests
             : InProgress(move);
     }
 
-    /// <summary>Why this cluster's servers lack a stream's new tags; null if they have them.</summary>
-    private async Task<ApiError?> CheckTagsAsync(StreamConfig config) => CheckOwnTags(config)
-        ?? (account.SuperCluster is not null && await account.CheckAsync(SettingsCodec.ToSettings(config, channel: "", created: 0))
-            is { Outcome: StreamOutcome.NoServers } refusal ? ErrorOf(refusal) : null);
-
     private async Task<object> MoveToNearestAsync(StreamSettings stream, StreamConfig config, ApiError refusal)
     {
         foreach (var cluster in account.SuperCluster!.Calls.InReach.ToList())

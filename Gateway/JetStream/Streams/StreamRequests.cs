@@ -169,9 +169,10 @@ internal sealed partial class StreamRequests(
     private async Task<(StreamConfig Config, ApiError? Error)> CompleteAsync(string name, StreamConfig requested, StreamConfig? former = null)
     {
         var find = await LookUpAsync(requested);
-        var error = StreamRules.Create(name, requested, Limits, out var config, other => (other == name ? former : null) ?? find(other))
+        var known = find(name);
+        var error = StreamRules.Create(name, requested, Limits, out var config, other => other == name ? former ?? known : find(other), known?.Replicas ?? 0)
             ?? await CheckStorageAsync(config)
-            ?? (find(name) is null ? CheckOwnTags(config) : null);
+            ?? (known is null ? CheckOwnTags(config) : null);
         return (config, error ?? (ChannelMetadataKeys.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null));
     }
 
@@ -292,7 +293,7 @@ internal sealed partial class StreamRequests(
             return await MoveAsync(stream, config, target);
         }
 
-        if (HasNewTags(stream, config) && await CheckTagsAsync(config) is { } unmet)
+        if (account.SuperCluster is not null && HasNewTags(stream, config) && await CheckServersAsync(stream, config, isDryRun: false) is { } unmet)
         {
             return config.Placement?.Cluster is null ? await MoveToNearestAsync(stream, config, unmet) : unmet;
         }

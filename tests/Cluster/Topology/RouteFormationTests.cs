@@ -77,6 +77,13 @@ public sealed class RouteFormationTests : IAsyncDisposable
         Assert.Contains("LOST, since this server has no replica: OLD", output, StringComparison.Ordinal);
         await b.StartAsync();
         Assert.Equal("new", await ReadAsync(b, "NEW"));
+
+        // Programs declare what they need at each start.
+        await using var program = await ServerCluster.ConnectAsync(b);
+        var stream = (await program.AskJetStreamAsync("STREAM.INFO.NEW")).GetProperty("config").GetRawText();
+        await program.AskJetStreamAsync("STREAM.CREATE.NEW", stream);
+        await program.AskJetStreamAsync("STREAM.UPDATE.NEW", stream);
+        await program.AskJetStreamAsync("CONSUMER.CREATE.NEW.C", """{"stream_name":"NEW","config":{"durable_name":"C","num_replicas":3}}""");
     }
 
     [Fact]

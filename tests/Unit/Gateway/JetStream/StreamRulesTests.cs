@@ -231,6 +231,20 @@ public sealed class StreamRulesTests
     }
 
     [Theory]
+    [InlineData(1, 10074)]
+    [InlineData(2, 10005)]
+    public void StreamWithMoreReplicasThanServersAreLeft_CanBeRepeatedAndUpdated_ButNotGrownOrRestored(int servers, int refusal)
+    {
+        var limits = new JetStreamLimits { MaxReplicas = servers };
+        var current = StreamRules.WithDefaults(Stream("\"num_replicas\":3"), limits);
+
+        Assert.Null(StreamRules.Create("S", current, limits, out _, _ => current, current.Replicas));
+        Assert.Null(StreamRules.Update(current, current with { MaxMessages = 5 }, limits, NoConsumers, out _));
+        Assert.Equal(refusal, StreamRules.Update(current, current with { Replicas = 4 }, limits, NoConsumers, out _)?.ErrorCode);
+        Assert.Equal(refusal, StreamRules.Create("S", current, limits, out _, _ => current)?.ErrorCode);
+    }
+
+    [Theory]
     [InlineData("\"subjects\":[\"*.orders\"]")]
     [InlineData("\"subjects\":[\"*.>\"]")]
     [InlineData("\"subjects\":[\"$NRG.x\"]")]

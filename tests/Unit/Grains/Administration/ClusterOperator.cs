@@ -6,6 +6,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Monitoring;
 using Bayou.Grains.Placement;
+using Bayou.Grains.Replicas;
 using Bayou.Records;
 using Bayou.Replication.Peers;
 using Bayou.Unit.Grains.Replicas;
@@ -27,6 +28,9 @@ internal static class ClusterOperator
             host, new ReplicaReader(host), cluster.CallsAt(name), new SiloDirectory(new CurrentSilo()), NullLogger<ClusterAdministration>.Instance);
     }
 
+    public static StreamsGrain StreamsAt(this MemoryCluster cluster, string name) => new(
+        cluster.Named(name).Host, null!, new StreamingOptions(), TimeProvider.System, null!, null!, cluster.CallsAt(name), NullLogger<StreamsGrain>.Instance);
+
     public static SiloCalls CallsAt(this MemoryCluster cluster, string name)
     {
         var grains = Proxy.Of<IGrainFactory>((_, key) => Proxy.Of<ISiloGrain>((method, arguments) =>
@@ -37,6 +41,7 @@ internal static class ClusterOperator
             {
                 nameof(ISiloGrain.TransferAsync) => host.TransferAsync(new GroupId((ulong)arguments[0]!), new SiloNumber((ulong)arguments[1]!)),
                 nameof(ISiloGrain.DescribeReplicasAsync) => (Task)reader.ReadAsync(),
+                nameof(ISiloGrain.TellTagsAsync) => TellTagsAsync(host),
                 _ => reader.DescribeServerAsync(withDisk: false),
             };
         }));
@@ -96,6 +101,12 @@ internal static class ClusterOperator
     {
         await MemoryCluster.UntilAsync(() => cluster.Warnings.Any(warning => pieces.All(piece => warning.Contains(piece, StringComparison.Ordinal))));
         Assert.Empty(cluster.Failures);
+    }
+
+    private static async Task<bool> TellTagsAsync(ReplicaHost host)
+    {
+        await host.TellTagsAsync();
+        return true;
     }
 
     private static bool Runs(this MemoryCluster cluster, string name) => cluster.Servers.Any(server => server.Name == name);

@@ -35,6 +35,24 @@ public sealed class DrainTests
         await MemoryCluster.InsistAsync(async () => (await cluster.AdministrationAt("s0").DrainAsync("s2", dryRun: true)).Outcome == AdminOutcome.Unchanged);
     }
 
+    [Fact]
+    public async Task StreamWhoseOtherServersAreDrained_IsNamed_AndNotWaitedFor()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var holders = await cluster.PlaceAsync("S", replicas: 2);
+        var administration = cluster.AdministrationAt("s0");
+        foreach (var holder in holders)
+        {
+            await MemoryCluster.InsistAsync(async () =>
+                (await administration.DrainAsync(holder, dryRun: false)).Outcome is AdminOutcome.Done or AdminOutcome.Unchanged);
+        }
+
+        await MemoryCluster.InsistAsync(async () =>
+            (await administration.DrainAsync(holders[1], dryRun: true)).Message.Contains("go on leading stream S", StringComparison.Ordinal));
+        await MemoryCluster.InsistAsync(async () => await cluster.StoreAsync("S") > 0
+            && (await administration.DescribeAsync(withDisks: false)).Silos.Any(static silo => silo is { Leaders: 1, MovableLeaders: 0 }));
+    }
+
     private static async Task<bool> HasOpenEntryAsync(MemoryCluster.Server server) =>
         (await new ReplicaReader(server.Host).ReadAsync()).Any(static group => group.Members.Any(member => member.MatchIndex > group.CommitIndex));
 }

@@ -1,8 +1,6 @@
-using Bayou.Grains.Administration;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Unit.Grains.Replicas;
-using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Administration;
@@ -15,13 +13,23 @@ public sealed class ExcludedServerTests
     {
         await using var cluster = await MemoryCluster.StartAsync(3);
         var (host, stream) = (cluster.Named("s0").Host, ClusterOperator.Settings("NEW", 1) with { Tags = ["ssd"] });
-        var streams = new StreamsGrain(
-            host, null!, new StreamingOptions(), TimeProvider.System, null!, null!, cluster.CallsAt("s0"), NullLogger<StreamsGrain>.Instance);
+        var streams = cluster.StreamsAt("s0");
 
         Assert.Equal(StreamOutcome.Done, (await streams.CheckAsync(stream, isDryRun: true)).Outcome);
         Assert.True(host.Level < FormatLevels.Placement);
         await MemoryCluster.InsistAsync(async () => await host.RequireLevelAsync(FormatLevels.Placement) is null);
         Assert.Equal(StreamOutcome.NoServers, (await streams.CheckAsync(stream, isDryRun: true)).Outcome);
+    }
+
+    [Theory]
+    [InlineData("!jetstream", 2)]
+    [InlineData("ssd", 3)]
+    public async Task JoiningServer_GetsMissingReplicas_UnlessItHasTheTag(string tag, int replicas)
+    {
+        await using var cluster = await MemoryCluster.StartAsync(2, tagsOf: name => name == "new" ? [tag] : []);
+        await cluster.PlaceAsync("S", replicas: 3);
+        await cluster.JoinAsync("new");
+        Assert.Equal(replicas, cluster.Named("new").PlacementOf("S")!.Replicas.Count);
     }
 
     [Fact]
@@ -31,8 +39,7 @@ public sealed class ExcludedServerTests
         await using var cluster = await MemoryCluster.StartAsync(3, tagsOf: name => name == "s2" ? Volatile.Read(ref tags) : []);
         await cluster.CreateAsync("OLD");
         var (server, excluded) = (cluster.Named("s0"), cluster.Named("s2").Host.Life.Silo);
-        var streams = new StreamsGrain(
-            server.Host, null!, new StreamingOptions(), TimeProvider.System, null!, null!, cluster.CallsAt("s0"), NullLogger<StreamsGrain>.Instance);
+        var streams = cluster.StreamsAt("s0");
         await TagAsync("!JetStream");
 
         foreach (var number in Enumerable.Range(0, 4))

@@ -30,6 +30,23 @@ public sealed class RecoveryTests
     }
 
     [Fact]
+    public async Task UpdateOnTheSurvivor_KeepsTagsAndReplicas()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(2, tagsOf: static _ => ["ssd"]);
+        var stream = ClusterOperator.Settings("S", replicas: 2) with { Tags = ["ssd"] };
+        await MemoryCluster.InsistAsync(async () => (await cluster.StreamsAt("s0").CreateAsync(stream)).Stream is not null);
+        await cluster.StoreAsync("S");
+        await cluster.EndAsync(isKilled: false, cluster.Servers);
+        using (var store = cluster.OpenStore("s0"))
+        {
+            new SurvivorStore(store).Write();
+        }
+
+        await cluster.RestoreAsync("s0");
+        Assert.True(await cluster.StreamsAt("s0").UpdateAsync(stream with { MaxMessages = 5 }) is { Stream: { MaxMessages: 5, Replicas: 2, Tags: ["ssd"] } });
+    }
+
+    [Fact]
     public async Task ReplicaThatHasLostItsTerm_GoesOnInALaterTermThanItsLog()
     {
         const ulong LastTerm = 1000;

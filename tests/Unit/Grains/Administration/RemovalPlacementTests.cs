@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
@@ -142,6 +143,54 @@ public sealed class RemovalPlacementTests
         });
 
         Assert.Equal([holder.Name], asked.Host.Registry.LeaderCandidates(asked.PlacementOf("S")));
+    }
+
+    [Fact]
+    public async Task RemovalThatDoesNotFit_IsWarnedOf_AndTakenBackWhole()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var homes = new Dictionary<string, MemoryCluster.Server>();
+        foreach (var stream in (string[])["A", "B", "C"])
+        {
+            var home = homes[stream] = cluster.Named(Assert.Single(await cluster.PlaceAsync(stream, replicas: 1)));
+            await cluster.StoreAsync(stream);
+            await MemoryCluster.InsistAsync(async () => (await MemoryCluster.SendAsync(home[stream], "big"u8.ToArray(), [], new byte[500_000])).Error is null);
+            await cluster.LimitAsync(home, 600_000);
+        }
+
+        // No new replica gets anything, so that the moves last.
+        var (leaving, asked) = (homes["C"].Name, homes["A"]);
+        cluster.LostBytes = "big"u8.ToArray();
+        Assert.Contains((await cluster.RemoveAsync(leaving, at: asked.Name, dryRun: true)).Warnings,
+            static warning => warning.Contains("too little room for stream C", StringComparison.Ordinal));
+        await cluster.RemoveAsync(leaving, at: asked.Name);
+        Assert.Single(asked.PlacementOf("C")!.Leaving);
+
+        await MemoryCluster.InsistAsync(async () =>
+            (await cluster.AdministrationAt(asked.Name).AddAsync(leaving, dryRun: false)).Outcome != AdminOutcome.Unavailable);
+        Assert.All(homes, home => Assert.Equal(home.Value.Host.Life.Silo, new ReplicaId(Assert.Single(asked.PlacementOf(home.Key)!.Replicas)).Silo));
+        cluster.LostBytes = null;
+        await MemoryCluster.UntilAsync(() => homes.Keys.All(stream => asked.PlacementOf(stream)!.Leaving.Count == 0));
+    }
+
+    [Fact]
+    public async Task TagsThatAReloadChanges_CountForARemoval_AndLeaveAStreamEditable()
+    {
+        string[] tagged = ["s0", "s1"];
+        await using var cluster = await MemoryCluster.StartAsync(3, tagsOf: name => Volatile.Read(ref tagged).Contains(name) ? ["ssd"] : []);
+        var (server, streams, stream) = (cluster.Named("s0"), cluster.StreamsAt("s0"), ClusterOperator.Settings("S", replicas: 2) with { Tags = ["ssd"] });
+        await MemoryCluster.InsistAsync(async () => (await streams.CreateAsync(stream)).Stream is not null);
+        var replicas = server.PlacementOf("S")!.Replicas;
+
+        Volatile.Write(ref tagged, ["s0"]);
+        await MemoryCluster.InsistAsync(async () => (await streams.UpdateAsync(stream with { MaxMessages = 5 })).Outcome == StreamOutcome.Done);
+        Assert.Equal(replicas, server.PlacementOf("S")!.Replicas);
+        Assert.Equal(StreamOutcome.Done, (await streams.CheckAsync(stream, isDryRun: true)).Outcome);
+        Assert.Equal(StreamOutcome.NoServers, (await streams.CheckAsync(stream with { Replicas = 3 }, isDryRun: true)).Outcome);
+
+        Volatile.Write(ref tagged, ["s0", "s2"]);
+        await MemoryCluster.InsistAsync(async () =>
+            (await cluster.RemoveAsync("s1", at: "s0", dryRun: true)).Moves.Any(static move => move is { Channel: not null, To: "s2" }));
     }
 
     private static async Task<MemoryCluster> StartAsync(int size, string zoneTag, Func<string, string> zoneOf)

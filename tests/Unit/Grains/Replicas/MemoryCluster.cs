@@ -126,6 +126,24 @@ internal sealed class MemoryCluster : IAsyncDisposable
         await Task.WhenAll(begun.Select(static server => server.StartAsync()));
     }
 
+    /// <summary>Starts a further server, with an empty disk.</summary>
+    public Task JoinAsync(string name)
+    {
+        _disks[name] = new MemoryDisk();
+        return RestoreAsync(name);
+    }
+
+    /// <summary>Sets a server's limit and waits. The others note a heartbeat's clock before its room, so it takes a second one to be sure.</summary>
+    public async Task LimitAsync(Server limited, long bytes)
+    {
+        Limits[limited.Name] = bytes;
+        for (var i = 0; i < 2; i++)
+        {
+            var sent = limited.Host.Services.Now;
+            await UntilAsync(() => Servers.All(server => server == limited || server.Host.Services.Liveness.EchoFor(limited.Host.Life.Silo) > sent));
+        }
+    }
+
     /// <summary>Ends servers; killed ones write no last checkpoint.</summary>
     public async Task EndAsync(bool isKilled, params IEnumerable<Server> servers)
     {

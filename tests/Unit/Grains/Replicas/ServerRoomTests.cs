@@ -7,6 +7,7 @@ using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Monitoring;
 using Bayou.Links;
 using Bayou.Replication.Peers;
+using Bayou.Unit.Grains.Administration;
 using Bayou.Unit.Storage;
 using Xunit;
 
@@ -24,10 +25,29 @@ public sealed class ServerRoomTests
         await cluster.PublishAsync("S");
         var leader = await cluster.LeaderAsync("S");
         var follower = cluster.Servers.First(server => server != leader);
-        await LimitAsync(cluster, follower, 1);
+        await cluster.LimitAsync(follower, 1);
         Assert.Equal(Refusals.ServerFull, (await MemoryCluster.SendAsync(leader["S"])).Error);
         cluster.Limits[follower.Name] = 1 << 30;
         await cluster.PublishAsync("S");
+    }
+
+    [Theory]
+    [InlineData("s0", 0)]
+    [InlineData("s1", 0)]
+    [InlineData("s0", 999)]
+    [InlineData("s1", 999)]
+    public async Task NewStreams_AvoidAServerThatCannotHoldThem(string small, long limit)
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        await cluster.RaiseAsync(FormatLevels.Resizing);
+        await cluster.LimitAsync(cluster.Named(small), limit);
+        var server = cluster.Named("s0");
+        foreach (var name in (string[])["A", "B", "C"])
+        {
+            var stream = ClusterOperator.Settings(name, replicas: 1) with { MaxBytes = 1000 };
+            await MemoryCluster.InsistAsync(async () => (await cluster.StreamsAt("s0").CreateAsync(stream)).Stream is not null);
+            Assert.False(server.PlacementOf(name)!.IsKeptOn(cluster.Named(small).Host.Life.Silo));
+        }
     }
 
     [Fact]
@@ -40,7 +60,7 @@ public sealed class ServerRoomTests
         var reader = new ReplicaReader(server.Host);
         Assert.Empty((await reader.DescribeServerAsync(withDisk: false)).Troubles ?? []);
 
-        await LimitAsync(cluster, server, 1);
+        await cluster.LimitAsync(server, 1);
         Assert.Equal(Refusals.ServerFull, (await MemoryCluster.SendAsync(server["S"])).Error);
         var trouble = Assert.Single((await reader.DescribeServerAsync(withDisk: false)).Troubles ?? []);
         Assert.Equal("S", trouble.Stream);
@@ -55,7 +75,7 @@ public sealed class ServerRoomTests
         await cluster.PublishAsync("S");
         var leader = await cluster.LeaderAsync("S");
         var follower = cluster.Servers.First(server => server != leader);
-        await LimitAsync(cluster, follower, 1);
+        await cluster.LimitAsync(follower, 1);
         Assert.False(await IsStoredAsync(cluster, "S", "a", 10));
 
         var silo = follower.Host.Life.Silo;
@@ -253,7 +273,7 @@ public sealed class ServerRoomTests
         // A leader plans a change of members in each tick.
         for (var i = 0; i < 10; i++)
         {
-            await LimitAsync(cluster, back, cluster.Limits[back.Name]);
+            await cluster.LimitAsync(back, cluster.Limits[back.Name]);
         }
 
         Assert.All(cluster.Servers, static server => Assert.Equal(3, server["S"].Replica.Membership.Voters.Count));
@@ -367,7 +387,7 @@ public sealed class ServerRoomTests
         cluster.Limits[first.Name] = 1;
         Assert.True(await IsStoredAsync(cluster, Sessions, "session.a", 10, version: 0));
 
-        await LimitAsync(cluster, first, 1 << 30);
+        await cluster.LimitAsync(first, 1 << 30);
         await LeadAsync(cluster.Servers.First(server => server != first));
         Assert.True(await IsStoredAsync(cluster, Sessions, "session.b", 2 << 20, version: 0));
         await MemoryCluster.UntilAsync(() => first[Sessions].MessageCount == 2);
@@ -543,18 +563,6 @@ public sealed class ServerRoomTests
         Assert.False(await IsStoredAsync(cluster, Stream, Prefix + "session.a", 4 << 20, version: 2));
         Assert.True(await IsStoredAsync(cluster, Stream, Prefix + "session.a", 3_500_000, version: 2));
         Assert.True(await IsStoredAsync(cluster, Stream, Prefix + "session.a", 3_000_000, version: 3));
-    }
-
-    /// <summary>The others note a heartbeat's clock before its room, so it takes a second one to be sure.</summary>
-    private static async Task LimitAsync(MemoryCluster cluster, MemoryCluster.Server limited, long bytes)
-    {
-        cluster.Limits[limited.Name] = bytes;
-        for (var i = 0; i < 2; i++)
-        {
-            var sent = limited.Host.Services.Now;
-            await MemoryCluster.UntilAsync(
-                () => cluster.Servers.All(server => server == limited || server.Host.Services.Liveness.EchoFor(limited.Host.Life.Silo) > sent));
-        }
     }
 
     private static async Task<MemoryCluster> StartAsync(string stream, Func<StreamSettings, StreamSettings> change)
