@@ -574,7 +574,7 @@ internal sealed partial class ChannelConsumers(
                     return new ConsumerChange(ConsumerOutcome.Unavailable, Reason: reason);
                 }
 
-                taken = await TakePassedJobsAsync(delivery);
+                taken = await TakePassedJobsAsync(delivery, settings);
                 restarts |= delivery.HadLeftJobs;
             }
 
@@ -596,6 +596,7 @@ internal sealed partial class ChannelConsumers(
 
         if (restarts)
         {
+            var hasOtherLetters = settings.DeadLetters != delivery.Settings.DeadLetters;
             var isLogWhole = await delivery.HandOverAsync(settings);
             Table.Remove(settings.Name);
             delivery = await FindAsync(settings.Name) ?? throw ProposalQueue.NotLeader(leader: null);
@@ -603,16 +604,22 @@ internal sealed partial class ChannelConsumers(
             {
                 delivery.TrustLog();
             }
+
+            if (hasOtherLetters && settings.KeyWaits)
+            {
+                delivery.DoubtParked();
+            }
+
+            delivery.QueueTakenJobs(taken);
         }
 
         NoteVolatility(delivery, settings);
-        delivery.QueueTakenJobs(taken);
         delivery.Resume(settings);
         return new ConsumerChange(ConsumerOutcome.Done, await delivery.InspectAsync());
     }
 
     /// <summary>Takes no jobs if a server is too old for that. It comes before the change of the filter, which a repeated request would find done.</summary>
-    private async Task<List<ulong>> TakePassedJobsAsync(ConsumerDelivery delivery)
+    private async Task<List<ulong>> TakePassedJobsAsync(ConsumerDelivery delivery, ConsumerSettings settings)
     {
         var passed = await delivery.FindPassedJobsAsync();
         if (passed.Count > 0)
@@ -625,7 +632,7 @@ internal sealed partial class ChannelConsumers(
             return [];
         }
 
-        await delivery.LogTakenJobsAsync(passed);
+        await delivery.TakeJobsAsync(passed, isOrdered: settings.OrderBy.Length > 0);
         return passed;
     }
 

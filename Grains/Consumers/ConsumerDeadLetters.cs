@@ -5,6 +5,7 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Shared.Limits;
 using Bayou.Grains.Streams;
@@ -153,12 +154,88 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         return true;
     }
 
+    /// <summary>
+    /// Searches a consumer's stream for the letters of some messages. No log says where they are, so this may read the whole stream. A message that the
+    /// result calls neither stored nor gone has no letter, unless the search was refused.
+    /// </summary>
+    public async Task<LetterOutcome> SearchAsync(ConsumerSettings consumer, List<ulong> sequences)
+    {
+        var (outcome, name) = (new LetterOutcome(), ChannelKey.Parse(consumer.Stream).Name);
+        outcome.Gone.AddRange(sequences.Where(channel.IsDeleted));
+        var wanted = sequences.Except(outcome.Gone).ToHashSet();
+        try
+        {
+            for (var from = 1UL; wanted.Count > 0 && FindBeside(consumer, consumer.DeadLetters) is { } target;)
+            {
+                if (!target.Allows(StreamUse.Store))
+                {
+                    // A stream that is being filled may get the letters yet.
+                    outcome.Refuse(sequences[0], FindObstacle(target));
+                    break;
+                }
+
+                var page = await port.ScanAsync(new ChannelName(target.Channel), new MessageScan { From = from, Count = int.MaxValue });
+                if (page is not { Messages.Length: > 0 })
+                {
+                    break;
+                }
+
+                Take(page.Messages);
+                from = page.Messages[^1].Sequence + 1;
+            }
+        }
+        catch (Exception exception)
+        {
+            // The trouble is that of another stream, or of a segment that is being repaired, and must not stop this stream.
+            outcome.Refuse(sequences[0], exception.IsPassing() ? null : exception.Message);
+        }
+
+        return outcome;
+
+        void Take(StoredMessage[] letters)
+        {
+            using var reader = new RecordReader(channel.OpenReader());
+            foreach (var origin in letters.Select(OriginOf).OfType<DeadLetterHeaders>())
+            {
+                if ((origin.Stream, origin.Consumer) == (name, consumer.Name) && wanted.Contains(origin.Sequence)
+                    && reader.TryRead(origin.Sequence, out var original) && original.Timestamp == origin.Timestamp)
+                {
+                    wanted.Remove(origin.Sequence);
+                    outcome.Stored.Add(origin.Sequence);
+                }
+            }
+        }
+    }
+
+    /// <summary>The headers of a letter that was sent again; null if the consumer's present stream does not have it, or cannot tell now.</summary>
+    public async Task<DeadLetterHeaders?> TryReadAsync(ConsumerSettings consumer, ResentLetter letter)
+    {
+        try
+        {
+            return letter.Stream == consumer.DeadLetters && FindBeside(consumer, letter.Stream) is { } target
+                && await port.ScanAsync(new ChannelName(target.Channel), new MessageScan { From = letter.Letter, Count = 1 }) is { Messages: [var found] }
+                && (found.Sequence, found.Timestamp) == (letter.Letter, letter.Timestamp)
+                    ? OriginOf(found)
+                    : null;
+        }
+        catch (Exception)
+        {
+            // The trouble is that of another stream. The new letter stays owed, and its next try asks again.
+            return null;
+        }
+    }
+
+    /// <summary>Whether the stream exists that a consumer names for its letters.</summary>
+    public bool HasStream(ConsumerSettings consumer) => FindBeside(consumer, consumer.DeadLetters) is not null;
+
     /// <summary>Why a consumer's stream takes no letters, which earlier versions did not check when it was named; null if it does, or is missing.</summary>
     public string? FindWrongKind(ConsumerSettings consumer) =>
         FindBeside(consumer, consumer.DeadLetters) is { } target ? LetterStreams.FindObstacle(target) : null;
 
     private static string? FindObstacle(StreamSettings? target) =>
         target?.Allows(StreamUse.Store) == false ? $"it is {target.Phase.Describe()}" : LetterStreams.FindObstacle(target);
+
+    private DeadLetterHeaders? OriginOf(StoredMessage letter) => DeadLetterHeaders.Read(channel.Encryption.OpenHeaders(letter.Headers));
 
     private StreamSettings? FindBeside(ConsumerSettings consumer, string name) => findStream(ChannelKey.Parse(consumer.Stream).Beside(name).ToString());
 

@@ -30,6 +30,9 @@ internal sealed partial class ConsumerDelivery
     private bool _isStoring;
     private string? _refusal;
 
+    /// <summary>Whether the letters of parked messages are to be looked for although their keys go on waiting.</summary>
+    private bool _doubtsParked;
+
     /// <summary>The next try begins behind this message, so that refused letters hold up no later ones.</summary>
     private ulong _triedTo;
     private long _skippedLetters;
@@ -58,9 +61,13 @@ internal sealed partial class ConsumerDelivery
 
     /// <summary>Why new settings must be refused: keys wait for letters that a change of their stream would put out of reach. Null if none do.</summary>
     public Task<string?> FindStrandedKeysAsync(ConsumerSettings changed) => Executor.RunAsync(() => Task.FromResult(
-        changed.KeyWaits && changed.DeadLetters != Settings.DeadLetters && _plan.Failed.GivenUp.Any(IsWaitedFor)
+        changed.KeyWaits && HasDeadLetters && changed.DeadLetters != Settings.DeadLetters && _plan.Failed.GivenUp.Any(IsWaitedFor)
+            && Letters!.HasStream(Settings)
             ? $"keys wait for dead letters in the stream {Settings.DeadLetters}; send those again or drop them before another stream is named"
             : null));
+
+    /// <summary>Says that the stream for letters has changed, so that it gets those of waiting keys which it lacks.</summary>
+    public void DoubtParked() => Executor.Post(() => (_doubtsParked, _hasNewLetters) = (true, true));
 
     /// <summary>Ends the original of a dead letter if its key waits, so that the key goes on. Completes when that is in the log.</summary>
     public Task<bool> UnparkAsync(ulong sequence, long timestamp) => Executor.RunAsync(async () =>
@@ -147,6 +154,9 @@ internal sealed partial class ConsumerDelivery
         }
 
         Pump();
+
+        // The revival alone would show a new leader a message that has had a delivery.
+        await RequireReportAsync();
         return true;
     }
 
@@ -168,7 +178,15 @@ internal sealed partial class ConsumerDelivery
         }
     }
 
-    /// <summary>Any thread.</summary>
+    private async Task ProposeRevivalsAsync(List<ulong> sequences)
+    {
+        const int AtOnce = 256;
+        foreach (var some in sequences.Chunk(AtOnce))
+        {
+            await Task.WhenAll(some.Select(ProposeRevivalAsync));
+        }
+    }
+
     private Task ProposeRevivalAsync(ulong sequence) => ProposeRevivalAsync(_number!.Value, sequence);
 
     private Task ProposeRevivalAsync(ulong number, ulong sequence) => Channel.ProposeAsync(new ChannelCommand
@@ -229,7 +247,7 @@ internal sealed partial class ConsumerDelivery
         try
         {
             var backoff = LetterPauses();
-            while (!IsStopped && Unstored.Any())
+            while (!IsStopped && (_doubtsParked || Unstored.Any()))
             {
                 _newLetter = new TaskCompletionSource();
                 var round = StoreAfterAsync(_letterWork);
@@ -264,49 +282,140 @@ internal sealed partial class ConsumerDelivery
             return false;
         }
 
-        // A letter would take a job from the consumer that has its subject now, or from a worker of the one that had it.
         var failed = plan.Failed;
+        if (_doubtsParked || due.Exists(failed.IsParked))
+        {
+            return await SettleParkedAsync(plan);
+        }
+
+        // A letter would take a job from the consumer that has its subject now, or from a worker of the one that had it.
         due.RemoveAll(TryLeaveGivenUp);
         var areSomeInHand = due.RemoveAll(IsWithAnother) > 0;
-
-        // A parked message is due if keys no longer wait. Its letter is stored.
-        var parked = due.FindAll(failed.IsParked);
-        var outcome = await Letters!.StoreAsync(Settings, [.. due.Where(sequence => failed.IsGivenUp(sequence) && !failed.IsParked(sequence)).Select(sequence =>
+        var outcome = await Letters!.StoreAsync(Settings, [.. due.Where(failed.IsGivenUp).Select(sequence =>
             new DeadLetter(sequence, failed.DeliveriesOf(sequence), failed.IsTerminated(sequence), _reasons?.GetValueOrDefault(sequence)))]);
         if (IsStopped || plan != _plan)
         {
             return false;
         }
 
-        // A message that is given up again loses its earlier letter once it has a new one, or if the new one needs the room.
-        foreach (var sequence in outcome.Stored.Concat(outcome.LackRoom))
+        // A message that is given up again loses its earlier letter once it has a new one.
+        outcome.Stored.ForEach(FinishResent);
+        outcome.Stored.ForEach(ParkOrEnd);
+        outcome.Gone.ForEach(ParkOrEnd);
+        var hasKeptLetters = await KeepEarlierLettersAsync(plan, outcome.LackRoom);
+        if (hasKeptLetters || IsStopped || plan != _plan)
         {
-            FinishResent(sequence);
+            // The next try tells which letters are still refused.
+            Wake();
+            return hasKeptLetters;
         }
 
-        foreach (var sequence in parked.Concat(outcome.Stored).Concat(outcome.Gone).Where(failed.IsGivenUp))
+        NoteRefusal(outcome);
+        var goesOn = (outcome.Refused == 0 && !areSomeInHand) || (outcome.Refusal is not null && TrySkipLetters(due));
+        _triedTo = goesOn ? 0 : triedTo;
+        Wake();
+        return goesOn;
+    }
+
+    /// <summary>
+    /// Looks for the letters of the parked messages, since a limit or a purge may have taken them while their keys waited. A message without one is owed a
+    /// new one, and only the others may end. False if a pause is to follow.
+    /// </summary>
+    private async Task<bool> SettleParkedAsync(ConsumerPlan plan)
+    {
+        var failed = plan.Failed;
+        var parked = failed.GivenUp.Where(failed.IsParked).ToList();
+        var found = await Letters!.SearchAsync(Settings, parked);
+        if (IsStopped || plan != _plan || _isHeld)
         {
-            _reasons?.Remove(sequence);
-            if (Settings.KeyWaits && !Channel.IsDeleted(sequence))
+            return false;
+        }
+
+        NoteRefusal(found);
+        List<ulong> settled = [.. found.Stored, .. found.Gone];
+        settled.ForEach(ParkOrEnd);
+        Wake();
+        if (found.Refused > 0)
+        {
+            return false;
+        }
+
+        // The new letters need other ids, or their stream could take them for repetitions of those that are gone.
+        var missing = parked.Except(settled).Where(failed.IsParked).ToList();
+        try
+        {
+            await ProposeRevivalsAsync(missing);
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // The log may have forgotten some of their counts.
+            missing.ForEach(failed.Renew);
+            return false;
+        }
+
+        missing.FindAll(failed.IsParked).ForEach(failed.Unpark);
+        _doubtsParked = false;
+        return true;
+    }
+
+    /// <summary>
+    /// Lets the earlier letter of a message that was sent again stand for a new one that has no room; false if there is none. If it were deleted instead,
+    /// another letter could take its room.
+    /// </summary>
+    private async Task<bool> KeepEarlierLettersAsync(ConsumerPlan plan, List<ulong> sequences)
+    {
+        var hasKept = false;
+        foreach (var sequence in sequences)
+        {
+            if (_resent?.GetValueOrDefault(sequence) is not { Stage: ResentStage.Sent } earlier)
             {
-                failed.Park(sequence);
+                continue;
             }
-            else
+
+            var origin = await Letters!.TryReadAsync(Settings, earlier);
+            if (IsStopped || plan != _plan)
             {
-                End(sequence);
+                return false;
+            }
+
+            // A letter lets only the key of its own original go on, so a copy must not wait for it.
+            if (origin is not null && (!Settings.KeyWaits || origin.Sequence == sequence) && _resent.GetValueOrDefault(sequence) is { Stage: ResentStage.Sent })
+            {
+                Forget(earlier);
+                ParkOrEnd(sequence);
+                hasKept = true;
             }
         }
 
+        return hasKept;
+    }
+
+    /// <summary>For a message that has its letter, or is gone.</summary>
+    private void ParkOrEnd(ulong sequence)
+    {
+        if (!_plan.Failed.IsGivenUp(sequence))
+        {
+            return;
+        }
+
+        _reasons?.Remove(sequence);
+        if (Settings.KeyWaits && !Channel.IsDeleted(sequence))
+        {
+            _plan.Failed.Park(sequence);
+        }
+        else
+        {
+            End(sequence);
+        }
+    }
+
+    private void NoteRefusal(LetterOutcome outcome)
+    {
         if (outcome.Refusal is { } refusal && refusal != _refusal)
         {
             _refusal = refusal;
             LetterRefused(Settings, outcome.Refused, refusal);
         }
-
-        var goesOn = (outcome.Refused == 0 && !areSomeInHand) || (outcome.Refusal is not null && TrySkipLetters(due));
-        _triedTo = goesOn ? 0 : triedTo;
-        Wake();
-        return goesOn;
     }
 
     /// <summary>Ends messages whose letters were just refused, as if there were no policy, while too many are owed. False if it ends none.</summary>

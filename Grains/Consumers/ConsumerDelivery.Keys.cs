@@ -47,7 +47,9 @@ internal sealed partial class ConsumerDelivery
         {
             _isHeld = true;
             _plan.Change(settings);
-            _plan.FindUnacknowledged(_ => settings.OrderBy.Length > 0).ForEach(_plan.Failed.NoteSent);
+
+            // A message that only waits for its first delivery must not look as if it had had one.
+            _plan.FindUnacknowledged(sequence => settings.OrderBy.Length > 0 && _plan.DeliveriesOf(sequence) > 1).ForEach(_plan.Failed.NoteSent);
             return _order is { } order && (_trustsLog || !order.TryFindInherited(0, out _)) && Progress is { } progress && await progress.ReportAsync();
         });
         await LeaveAsync();

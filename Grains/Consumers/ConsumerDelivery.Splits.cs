@@ -49,17 +49,24 @@ internal sealed partial class ConsumerDelivery
             && IsBeside(_matches?.Filter, sequence) && !IsBeside(_filter, sequence);
     });
 
-    /// <summary>Makes such jobs pending in the log, which needs the format level of dead letters. Any thread.</summary>
-    public async Task LogTakenJobsAsync(List<ulong> sequences)
+    /// <summary>Makes such jobs pending in the log, which needs the format level of dead letters, and queues them for their first delivery.</summary>
+    /// <param name="sequences">The jobs.</param>
+    /// <param name="isOrdered">Whether the new settings have an order. Then the delivery starts from the log, and finds the jobs there as held ones.</param>
+    public Task TakeJobsAsync(List<ulong> sequences, bool isOrdered) => Executor.RunAsync(async () =>
     {
-        const int AtOnce = 256;
-        foreach (var some in sequences.Chunk(AtOnce))
+        await ProposeRevivalsAsync(sequences);
+        if (!isOrdered && sequences.Count > 0)
         {
-            await Task.WhenAll(some.Select(ProposeRevivalAsync));
+            RequireRunning();
+            sequences.ForEach(sequence => _plan.Queue(sequence, deliveries: 0));
+            await RequireReportAsync();
+            await AwaitSavedWaitsAsync();
         }
-    }
 
-    /// <summary>Queues such jobs for their first delivery. An ordered consumer needs none of that: it has started from the log, and found them there.</summary>
+        return true;
+    });
+
+    /// <summary>Queues such jobs again in a delivery that has started from the log, where they would wait for an ack wait first.</summary>
     public void QueueTakenJobs(List<ulong> sequences) => Executor.Post(() =>
     {
         if (_order is null)

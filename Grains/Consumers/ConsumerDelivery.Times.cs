@@ -9,8 +9,8 @@ namespace Bayou.Grains.Consumers;
 
 /// <summary>
 /// Times in the log: the ends of delays and backoffs, and the last activity. They travel with the reports that are made anyway. Replicas always keep them for
-/// the next leader, but save them only from <see cref="FormatLevels.ConsumerTimes"/> on, since an older server would save other bytes. The first delay or
-/// backoff raises that level.
+/// the next leader, but save them only from <see cref="FormatLevels.ConsumerTimes"/> on, since an older server would save other bytes. The first logged
+/// wait raises that level. A wait also tells whether a message was sent since its last failure, on which a limit of deliveries depends.
 /// </summary>
 internal sealed partial class ConsumerDelivery
 {
@@ -25,6 +25,8 @@ internal sealed partial class ConsumerDelivery
     public Func<Task> RaiseLevel { get; init; } = static () => Task.CompletedTask;
 
     private long SavesWaitsAt => _hasUnsavedWaits && _savingWaits.IsCompleted ? _raisesLevelAt : Never;
+
+    private bool AreWaitsUnsaved => _hasUnsavedWaits || !_savingWaits.IsCompleted;
 
     private long UnixMilliseconds => Time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -75,9 +77,12 @@ internal sealed partial class ConsumerDelivery
     }
 
     /// <summary>A delay whose nak was confirmed is to outlast a restart, also if it is the first one in the cluster.</summary>
-    private async Task AwaitSavedDelaysAsync(IReadOnlyList<ConsumerAck> acks)
+    private Task AwaitSavedDelaysAsync(IReadOnlyList<ConsumerAck> acks) =>
+        AreWaitsUnsaved && acks.Any(static ack => ack.Delay > TimeSpan.Zero) ? AwaitSavedWaitsAsync() : Task.CompletedTask;
+
+    private async Task AwaitSavedWaitsAsync()
     {
-        if ((_hasUnsavedWaits || !_savingWaits.IsCompleted) && acks.Any(static ack => ack.Delay > TimeSpan.Zero))
+        if (AreWaitsUnsaved)
         {
             SaveWaitsIfDue(Now);
             await _savingWaits.EndsWithinAsync(LevelPatience, Time);

@@ -64,13 +64,6 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             }
         }
 
-        // The message of a letter that was sent again is pending from then on, also while no client has got it.
-        foreach (var letter in (state?.Resent ?? []).Where(letter => _pending.Contains(letter.Sequence) && !state!.Failed.ContainsKey(letter.Sequence)))
-        {
-            ref var sent = ref _pending[letter.Sequence];
-            (sent.IsCounted, sent.NeedsRoom) = (true, true);
-        }
-
         _inheritedFloor = Math.Min(Deliveries - Math.Min(Deliveries, (ulong)_pending.Count), state?.Activity?.FloorDeliveries ?? ulong.MaxValue);
         (LastDelivered, _shownFloor) = (LastSent, new(AckFloor.Deliveries, AckFloor.Sequence));
     }
@@ -212,7 +205,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         _pending.Sequences.Select(sequence => _pending[sequence] is { DueAt: not DeliveryPump.Never } sent ? sent.DueAt : _pending[sequence].Since)
             .DefaultIfEmpty().Max();
 
-    /// <summary>When the delay or backoff of a message ends, and whether the message was sent after its last failure; null if it has neither.</summary>
+    /// <summary>When the logged wait of a message ends, and whether the message was sent since it last failed or was queued; null if it has none.</summary>
     public (long DueAt, bool IsSent)? FindLoggedWait(ulong sequence) =>
         !_pending.TryGet(sequence, out var sent) || !sent.IsWaitLogged || sent.IsGivenUp ? null
         : sent.DueAt == DeliveryPump.Never ? (sent.Since, false)
@@ -222,7 +215,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     public long FindAckDeadline(ulong sequence) =>
         _pending.TryGet(sequence, out var sent) && sent.DueAt != DeliveryPump.Never && !(sent.IsCounted && sent.IsWaitLogged) ? sent.DueAt : 0;
 
-    /// <summary>Has the next report repeat all delays and backoffs.</summary>
+    /// <summary>Has the next report repeat all logged waits.</summary>
     public void RenewLoggedWaits()
     {
         foreach (var sequence in _pending.Sequences.Where(sequence => _pending[sequence].IsWaitLogged))
@@ -263,8 +256,10 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         }
 
         var first = _pending.TryGet(sequence, out var before) && before.FirstNumber > 0 ? before.FirstNumber : Deliveries;
-        var hasBackoff = deliveries > 1 && _settings.Backoff.Length > 0 && Failed.CountOf(sequence) > 0;
-        if (hasBackoff || before.IsWaitLogged)
+
+        // Under a limit the next leader has to know of a redelivery, or it would not count it.
+        var isLogged = deliveries > 1 && (_settings.Backoff.Length > 0 || _settings.MaxDeliveries > 0) && Failed.CountOf(sequence) > 0;
+        if (isLogged || before.IsWaitLogged)
         {
             Failed.Renew(sequence);
         }
@@ -276,7 +271,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             Number = Deliveries,
             SentAt = now,
             DueAt = now + WaitAfter(deliveries),
-            IsWaitLogged = hasBackoff,
+            IsWaitLogged = isLogged,
         });
         return false;
     }
@@ -288,7 +283,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     {
         foreach (var sequence in _unnoted)
         {
-            if (_pending.Contains(sequence))
+            if (_pending.TryGet(sequence, out var sent) && sent.Deliveries > 0)
             {
                 Failed.NoteSent(sequence);
             }
@@ -311,7 +306,14 @@ internal sealed class ConsumerPlan : IDeliveryProgress
     /// <summary>Makes a message pending that is not, with its deliveries so far, and queues it for the next one.</summary>
     public void Queue(ulong sequence, uint deliveries)
     {
-        var sent = new Sent { Deliveries = deliveries, DueAt = DeliveryPump.Never, NeedsRoom = deliveries == 0 };
+        // A wait without a failure tells the next leader that the message is not sent yet. With an order, the lack of a count says that.
+        var isMarked = deliveries == 0 && _settings.OrderBy.Length == 0;
+        if (isMarked)
+        {
+            Failed.NoteSent(sequence);
+        }
+
+        var sent = new Sent { Deliveries = deliveries, DueAt = DeliveryPump.Never, NeedsRoom = deliveries == 0, IsWaitLogged = isMarked };
         Keep(sequence, sent);
         _again.Add(PlaceOf(sequence, sent));
     }
@@ -467,12 +469,16 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             return;
         }
 
+        // A message that was only queued may have gone out after the last report. So a worker gets its time, but no delivery is used up.
+        var isQueued = !wait.IsSent && failed == 0;
+        var isAckWait = isQueued || (wait.IsSent && failed > 0 && _settings.Backoff.Length == 0);
         Keep(sequence, new Sent
         {
             Deliveries = wait.IsSent ? 1 + failed : Math.Max(1, failed),
-            DueAt = now + TicksLeft(wait, unixMilliseconds),
+            DueAt = now + (isAckWait ? WaitAfter(1 + failed) : TicksLeft(wait, unixMilliseconds)),
             IsCounted = !wait.IsSent,
             IsWaitLogged = true,
+            NeedsRoom = isQueued,
         });
     }
 
@@ -584,7 +590,7 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         /// <summary>That failed delivery reached the delivery limit.</summary>
         public bool IsGivenUp;
 
-        /// <summary>The wait is a delay or a backoff, which the next leader is to go on with.</summary>
+        /// <summary>The next leader is to know of the wait: it is a delay or a backoff, or shows whether a delivery was used up.</summary>
         public bool IsWaitLogged;
 
         /// <summary>The message became pending without a delivery, so its next one keeps to the limit on pending messages.</summary>

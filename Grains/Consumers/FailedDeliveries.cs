@@ -84,7 +84,7 @@ public sealed class FailedDeliveries
     internal uint DeliveriesOf(ulong sequence) => CountOf(sequence) is var count && count == Final ? (uint)Math.Max(1, _policy.MaxDeliveries)
         : count & ~(Terminated | Parked);
 
-    /// <summary>Gives a message a count, so that the log shows that it was delivered.</summary>
+    /// <summary>Gives a message a count, so that the log shows that it was delivered, or can keep a wait for it.</summary>
     internal void NoteSent(ulong sequence)
     {
         if (_counts.TryAdd(sequence, 0))
@@ -97,6 +97,9 @@ public sealed class FailedDeliveries
     internal void Terminate(ulong sequence, uint deliveries) => GiveUp(sequence, Terminated | Math.Min(deliveries, Parked - 1));
 
     internal void Park(ulong sequence) => GiveUp(sequence, Terminated | Parked | DeliveriesOf(sequence));
+
+    /// <summary>Makes the letter of a parked message owed again. A parked count does not say why it was given up, so the limit decides that.</summary>
+    internal void Unpark(ulong sequence) => GiveUp(sequence, DeliveriesOf(sequence) | (IsTooOften(DeliveriesOf(sequence)) ? 0 : Terminated));
 
     /// <summary>Counts a failed delivery; true if the message is given up as a result.</summary>
     internal bool Add(ulong sequence)

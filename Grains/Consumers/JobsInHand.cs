@@ -54,8 +54,8 @@ internal sealed class JobsInHand(TimeProvider time)
             (sequence, consumer.Waits?.GetValueOrDefault(sequence) switch
             {
                 _ when failed.IsGivenUp(sequence) => 0,
-                null => ConsumerPlan.AckWaitOf(settings, redeliveries: 0).Ticks,
-                { IsSent: true } backoff => ConsumerPlan.TicksLeft(backoff, now),
+                { IsSent: true } backoff when settings.Backoff.Length > 0 => ConsumerPlan.TicksLeft(backoff, now),
+                null or { IsSent: true } => ConsumerPlan.AckWaitOf(settings, redeliveries: 0).Ticks,
                 _ => 0,
             })));
     }

@@ -14,6 +14,9 @@ public interface IPublishPort
 
     /// <summary>Deletes a message of a stream, if the message at that sequence has this timestamp.</summary>
     Task DeleteAsync(ChannelName channel, ulong sequence, long timestamp);
+
+    /// <summary>Reads one page of a stream; null if there is no such stream.</summary>
+    Task<ScanPage?> ScanAsync(ChannelName channel, MessageScan scan) => Task.FromResult<ScanPage?>(null);
 }
 
 /// <summary>Publishes as a gateway does.</summary>
@@ -30,4 +33,7 @@ internal sealed class PublishPort(ChannelClient channels, IGrainFactory grains) 
             await stream.RemoveAsync(sequence, isErasure: false);
         }
     });
+
+    public Task<ScanPage?> ScanAsync(ChannelName channel, MessageScan scan) =>
+        LeaderCalls.RetryAsync(channels.Time, () => grains.GetStream(channel.Value).ScanAsync(scan));
 }

@@ -79,38 +79,41 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
     public async Task<StreamHandover> ReadHandoverAsync(OldStream stream, IReadOnlyDictionary<string, OldStream?> all, CancellationToken end)
     {
-        var pages = stream.ConsumerCount == 0 ? [] : await ReadPagesAsync($"CONSUMER.LIST.{stream.Name}", end);
-        if (pages.SelectMany(static page => page.Missing).FirstOrDefault() is { } silent)
-        {
-            throw new IOException($"consumer {silent} of stream {stream.Name} does not answer");
-        }
-
-        var consumers = pages.SelectMany(static page => page.Consumers).Select(static info => (Info: info, Config: MovingStreams.ReadConsumer(info)))
+        var origins = await new OldOrigins(account, api, ListConsumersAsync).ReadAsync(stream, all, end);
+        var consumers = (await ListConsumersAsync(stream, end)).Select(static info => (Info: info, Config: MovingStreams.ReadConsumer(info)))
             .Where(consumer => Lasts(consumer.Config) && !IsOfLocalCopy(consumer.Config, stream, all)).ToList();
 
-        // A copy that has caught up is at the end of its origin, even if no message is left that shows it.
-        var sources = (MovingStreams.ReadStream(stream.Config).Sources ?? []).Select(static source => source.ToSource())
-            .Where(source => source is { IsLocal: true, StartSequence: 0, StartTime: 0 } && !stream.OriginsAhead.Contains(source.Name))
-            .Select(source => new SourceOffset(source.Key, all.GetValueOrDefault(source.Name)?.State.Last ?? 0));
-        return new StreamHandover(
-            [.. consumers.Select(one => here.ToSettings(stream, one.Info, one.Config))], [.. sources.Where(static one => one.Sequence > 0)])
+        // The reader of a consumer that a mirror or source names is the old server itself.
+        var named = all.Values.Where(copy => copy?.Origins.Contains(stream.Name) == true)
+            .SelectMany(static copy => MovingStreams.ReadStream(copy!.Config).Origins)
+            .Where(origin => origin.External is null && origin.Name == stream.Name).Select(static origin => origin.Consumer?.Name).ToList();
+        var ofClients = consumers.FindAll(one => !named.Contains(one.Info.Name));
+        return origins with
         {
+            Consumers = [.. consumers.Select(one => here.ToSettings(stream, one.Info, one.Config))],
             Config = stream.Config,
-            InUse = [.. consumers.Where(static one => !one.Config.Sourcing && (one.Info.PushBound || one.Info.WaitingCount > 0))
+            InUse = [.. ofClients.Where(static one => !one.Config.Sourcing && (one.Info.PushBound || one.Info.WaitingCount > 0))
                 .Select(static one => one.Info.Name)],
-            Repeating = [.. consumers.Where(one => Repeats(one.Info, stream)).Select(static one => one.Info.Name)],
+            Repeating = [.. ofClients.Where(one => Repeats(stream, one.Info, one.Config)).Select(static one => one.Info.Name)],
+            Rewinding = [.. ofClients.Where(one => Rewinds(stream, one.Info, one.Config)).Select(static one => one.Info.Name)],
         };
     }
 
     public ValueTask DisposeAsync() => api.DisposeAsync();
 
     /// <summary>Whether a consumer is worth copying. Clients recreate their ordered consumers and watchers themselves.</summary>
-    private static bool Lasts(ConsumerConfig config) => config is not { DurableName: null, AckPolicy: AckPolicy.None, MemoryStorage: true };
+    private static bool Lasts(ConsumerConfig config) => !SettingsCodec.IsVolatile(config);
 
     /// <summary>Whether acknowledged messages may be delivered again, since only the ack floor can be read. A work queue has removed those above it.</summary>
-    private static bool Repeats(RemoteConsumer consumer, OldStream stream) => consumer.AckPendingCount > 0
-        && consumer.Delivered.Stream - consumer.AckFloor.Stream > consumer.AckPendingCount
-        && MovingStreams.ReadStream(stream.Config).Retention != RetentionPolicy.WorkQueue;
+    private static bool Repeats(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
+        GetsMoreThanPending(stream, consumer, config) && MovingStreams.ReadStream(stream.Config).Retention != RetentionPolicy.WorkQueue;
+
+    /// <summary>Whether a consumer began at the last message, and it cannot be told which one that was.</summary>
+    private static bool Rewinds(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) => consumer.AckFloor.Stream == 0
+        && config.DeliverPolicy is DeliverPolicy.Last or DeliverPolicy.LastPerSubject && GetsMoreThanPending(stream, consumer, config);
+
+    private static bool GetsMoreThanPending(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
+        consumer.Delivered.Stream - MovingStreams.FloorOf(stream, consumer, config) > consumer.AckPendingCount;
 
     private static OldStream ToOld(RemoteStream info)
     {
@@ -120,21 +123,24 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
         return new OldStream(config.Name, UnixTime.ToNanoseconds(info.Created), info.Config.GetRawText(), held)
         {
             Origins = origins,
-            OriginsAhead = [.. origins.Where(origin => !HasCaughtUp(info, origin))],
+            FirstTimestamp = state.Messages == 0 ? 0 : UnixTime.ToNanoseconds(state.FirstTime),
             RemovesAcknowledged = config.Retention != RetentionPolicy.Limits,
             ConsumerCount = state.ConsumerCount,
             Bytes = long.CreateSaturating(state.Bytes),
         };
     }
 
-    private static bool HasCaughtUp(RemoteStream info, string origin) =>
-        info.Sources.Where(source => source.Name == origin && source.External is null).ToList() is { Count: > 0 } sources
-        && sources.TrueForAll(static source => source is { Lag: 0, Active: >= 0, Error: null });
-
     /// <summary>Whether nats-server made the consumer for a mirror or source of the same account. Here it would only keep every message.</summary>
-    private bool IsOfLocalCopy(ConsumerConfig config, OldStream stream, IReadOnlyDictionary<string, OldStream?> all) => config.Sourcing
-        && Array.Exists(["_nats.src", "_nats.mirror"], kind => config.Metadata?.GetValueOrDefault($"{kind}.acc") == account
-            && all.GetValueOrDefault(config.Metadata.GetValueOrDefault($"{kind}.stream", ""))?.Origins.Contains(stream.Name) == true);
+    private bool IsOfLocalCopy(ConsumerConfig config, OldStream stream, IReadOnlyDictionary<string, OldStream?> all) =>
+        OldOrigins.FindCopy(config, account) is { } copy && all.GetValueOrDefault(copy)?.Origins.Contains(stream.Name) == true;
+
+    private async Task<List<RemoteConsumer>> ListConsumersAsync(OldStream stream, CancellationToken end)
+    {
+        var pages = stream.ConsumerCount == 0 ? [] : await ReadPagesAsync($"CONSUMER.LIST.{stream.Name}", end);
+        return pages.SelectMany(static page => page.Missing).FirstOrDefault() is { } silent
+            ? throw new IOException($"consumer {silent} of stream {stream.Name} does not answer")
+            : [.. pages.SelectMany(static page => page.Consumers)];
+    }
 
     private async Task<List<RemotePage>> ReadPagesAsync(string request, CancellationToken end)
     {

@@ -44,8 +44,12 @@ internal static partial class SettingsCodec
     [MapperIgnoreTarget(nameof(ConsumerSettings.Replaces))]
     public static partial ConsumerSettings ToSettings(ConsumerConfig config, string name, string stream, long created);
 
-    /// <summary>Whether a new consumer keeps its position only at the leader, as ordered consumers ask for.</summary>
-    public static bool IsVolatile(ConsumerConfig config) => config is { DurableName: null, AckPolicy: AckPolicy.None, MemoryStorage: true, Replicas: <= 1 };
+    /// <summary>
+    /// Whether a new consumer keeps its position only at the leader. That is safe only for ordered consumers, watchers and copying servers, which notice a gap
+    /// and begin again. The libraries give the pushing ones a single delivery, and the pulling ones a single replica.
+    /// </summary>
+    public static bool IsVolatile(ConsumerConfig config) => config is { DurableName: null, AckPolicy: AckPolicy.None, MemoryStorage: true, Replicas: <= 1 }
+        and ({ MaxDeliveries: 1 } or { IsPush: false, Replicas: 1 } or { Direct: true });
 
     private static string[] FiltersOf(IReadOnlyList<string> filters) => [.. filters.Where(static filter => filter != ChannelPattern.All)];
 

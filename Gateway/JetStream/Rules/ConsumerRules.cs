@@ -299,7 +299,7 @@ internal static class ConsumerRules
         _ when changed.MaxWaiting != current.MaxWaiting => "max waiting can not be updated",
 
         // Its position is in no log, so it would not outlive its leader as a replicated consumer does.
-        _ when stream.Replicas > 1 && changed.Replicas != 1 && SettingsCodec.IsVolatile(current) && !SettingsCodec.IsVolatile(changed) =>
+        _ when stream.Replicas > 1 && SettingsCodec.IsVolatile(current) && changed is { Replicas: > 1 } or { Replicas: not 1, DurableName: not null } =>
             "an ephemeral consumer in memory without acks can not be updated to a replicated one",
         _ => null,
     };

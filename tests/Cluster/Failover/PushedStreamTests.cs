@@ -55,7 +55,15 @@ public sealed class PushedStreamTests(ThreeNodes nodes)
     {
         await using var client = await ServerCluster.ConnectAsync(node);
         var messages = client.Subscribe(UniqueName.Inbox());
-        var config = new { deliver_subject = messages.Subject, ack_policy = "none", mem_storage = true, flow_control = true, idle_heartbeat = 30_000_000_000 };
+        var config = new
+        {
+            deliver_subject = messages.Subject,
+            ack_policy = "none",
+            max_deliver = 1,
+            mem_storage = true,
+            flow_control = true,
+            idle_heartbeat = 30_000_000_000,
+        };
         await AskAsync(client, "CONSUMER.CREATE." + stream, new { stream_name = stream, config });
         for (var read = 0; read < Count;)
         {

@@ -149,7 +149,7 @@ internal sealed class Things(int port, int processes, Tenants tenants, NatsConne
         var inbox = nats.Subscribe(UniqueName.Inbox());
         await AskAsync("CONSUMER.CREATE." + Stream, $$"""
             {"stream_name":"{{Stream}}","config":{"deliver_subject":"{{inbox.Subject}}","ack_policy":"none","mem_storage":true,"flow_control":true,
-             "idle_heartbeat":5000000000} }
+             "idle_heartbeat":5000000000,"max_deliver":1} }
             """);
         await inbox.NextAsync();
         nats.Unsubscribe(inbox);

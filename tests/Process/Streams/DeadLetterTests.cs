@@ -66,6 +66,38 @@ public sealed class DeadLetterTests(DeadLetterTests.Server server) : IClassFixtu
         await raised;
     }
 
+    [Theory]
+    [InlineData("wait", "a")]
+    [InlineData("continue", "")]
+    public async Task Job_whose_key_waits_gets_its_letter_in_a_new_stream_when_the_old_one_is_deleted(string choice, string jobs)
+    {
+        await using var client = await BeginAsync("\"retention\":\"workqueue\",");
+        await OrderAsync(client, Letters, "wait");
+        await ParkAsync(client);
+        await client.Connection.AskJetStreamAsync($"STREAM.DELETE.{Letters}");
+        await client.CreateAsync($"{Letters}2");
+
+        await OrderAsync(client, $"{Letters}2", choice);
+
+        await client.ExpectAsync($"{Letters}2", "a");
+        await client.ExpectAsync(_name, jobs);
+    }
+
+    [Fact]
+    public async Task Metadata_that_an_update_left_out_can_be_put_back_while_a_key_waits()
+    {
+        await using var client = await BeginAsync("\"retention\":\"workqueue\",");
+        await OrderAsync(client, Letters, "wait");
+        await ParkAsync(client);
+        await client.PutConsumerAsync(_name, "");
+
+        await OrderAsync(client, Letters, "wait");
+
+        Assert.Contains("Sent 1 dead letter", await ResendAsync(), StringComparison.Ordinal);
+        await client.Connection.RequestAsync((await client.PullAsync(_name)).ReplyTo, "+ACK"u8);
+        await client.ExpectAsync(Letters, "");
+    }
+
     [Fact]
     public async Task Refusal_is_announced_and_the_job_stays_until_its_letter_has_room()
     {
@@ -169,6 +201,18 @@ public sealed class DeadLetterTests(DeadLetterTests.Server server) : IClassFixtu
             await client.Connection.RequestAsync((await client.PullAsync(_name)).ReplyTo, "+TERM"u8);
             await UntilAsync(() => CountAsync(client, Letters), count => count > before);
         }
+    }
+
+    private async Task OrderAsync(StreamClient client, string letters, string choice) => await client.PutConsumerAsync(
+        _name, $$""" "metadata":{"bayou.order_by":"subject","bayou.dead_letters":"{{letters}}","bayou.on_dead_letter":"{{choice}}"}, """);
+
+    /// <summary>Gives a job up, and waits until its consumer knows of the letter.</summary>
+    private async Task ParkAsync(StreamClient client)
+    {
+        await FailAsync(client, "a");
+        await UntilAsync(
+            () => client.Connection.AskJetStreamAsync($"CONSUMER.INFO.{_name}.c"),
+            static info => info.GetProperty("dead_letters").GetProperty("num_unstored").GetInt32() == 0);
     }
 
     private async Task<string> ResendAsync(params ulong[] sequences)

@@ -59,7 +59,9 @@ public sealed class KeptMessageTests(KeptMessageTests.Server running) : IClassFi
         await using var client = await FillAsync("");
         await client.Connection.AskJetStreamAsync(
             $"CONSUMER.CREATE.{_origin}.c",
-            $$"""{"stream_name":"{{_origin}}","config":{"name":"c","ack_policy":"none","mem_storage":true,"inactive_threshold":600000000000} }""");
+            $$"""
+            {"stream_name":"{{_origin}}","config":{"name":"c","ack_policy":"none","mem_storage":true,"num_replicas":1,"inactive_threshold":600000000000} }
+            """);
         await client.Connection.AskJetStreamAsync(
             $"STREAM.UPDATE.{_origin}", $$"""{"name":"{{_origin}}","subjects":["{{_origin}}.>"],"retention":"interest"}""");
         await PublishAsync(client, "wanted");

@@ -73,17 +73,9 @@ internal sealed class JobAudit
     private bool IsKeptByLetter(Crew crew, Job job, TimeSpan by) =>
         _queue.TeamOf(crew).FindAll(one => one.Of(job).ResentAt <= by) is [_, ..] senders && !senders.Exists(one => MayHaveDeletedLetterEarly(one, job));
 
-    /// <summary>
-    /// A letter that was sent again goes at once if the format level cannot be raised, since a server is away. And it goes before its successor is stored,
-    /// if the job is given up again and the stream for letters is full.
-    /// </summary>
-    private bool MayHaveDeletedLetterEarly(Crew crew, Job job)
-    {
-        var handling = crew.Of(job);
-        var mayBeGivenUpAgain = crew.HasMaxDeliver || handling.DeliveredAt.Exists(time => time >= handling.ResentAt);
-        return (_box.WasLimited && mayBeGivenUpAgain)
-            || handling.Resends.Exists(time => _queue.Site.Troubles.AreBetween(time - ResendTime, time + ResendTime));
-    }
+    /// <summary>A letter that was sent again goes at once if the format level cannot be raised, since a server is away.</summary>
+    private bool MayHaveDeletedLetterEarly(Crew crew, Job job) =>
+        crew.Of(job).Resends.Exists(time => _queue.Site.Troubles.AreBetween(time - ResendTime, time + ResendTime));
 
     private bool MeetsRestore(Crew crew, Job job, TimeSpan by) =>
         _box.Absences.Exists(absence => absence.From <= by && _queue.TeamOf(crew).Exists(one => one.HasLetters && one.MayHaveGivenUp(job, absence.Until)));

@@ -167,7 +167,7 @@ public sealed class ConsumersWorkload(World world) : Workload(world)
     /// <summary>Ends at a moment when new watchers come into the log, which takes a second, and other clients ask for the consumer.</summary>
     private async Task GatherCrowdAsync(DrawnConsumer consumer)
     {
-        var watcher = new JsonObject { ["deliver_subject"] = "feed-to.crowd", ["ack_policy"] = "none", ["mem_storage"] = true };
+        var watcher = new JsonObject { ["deliver_subject"] = "feed-to.crowd", ["ack_policy"] = "none", ["mem_storage"] = true, ["max_deliver"] = 1 };
         Detach(RepeatAsync($"CONSUMER.CREATE.{Stream}", new JsonObject { ["stream_name"] = Stream, ["config"] = watcher }, times: 6, seconds: 0.003));
         await World.WaitAsync(1.01);
         Detach(RepeatAsync($"CONSUMER.INFO.{Stream}.{consumer.Name}", request: null, times: 30, seconds: 0.001));

@@ -42,7 +42,7 @@ await check({
 
   async consumer_in_memory_is_counted({ js, jsm }) {
     const name = await stream({ js, jsm });
-    await jsm.consumers.add(name, { ack_policy: AckPolicy.None, mem_storage: true, inactive_threshold: milliseconds(600_000) });
+    await jsm.consumers.add(name, { ack_policy: AckPolicy.None, mem_storage: true, num_replicas: 1, inactive_threshold: milliseconds(600_000) });
     assert.equal((await jsm.streams.info(name)).state.consumer_count, 1);
   },
 

@@ -82,7 +82,7 @@ await check({
     for (let round = 0; round < 10; round++) {
       const name = await stream({ js, jsm });
       await Promise.all(range(1, 4).map(() => js.publish(`${name}.a`, new Uint8Array(500_000))));
-      const ordered = { ack_policy: "none", mem_storage: true, num_replicas: 1 };
+      const ordered = { ack_policy: "none", mem_storage: true, num_replicas: 1, max_deliver: 1 };
       const creations = range(1, 30).map((i) => jsm.consumers.add(name, { ...ordered, deliver_subject: `${name}-inbox.${i}` }));
       await Promise.any(creations);
       const [deletion] = await Promise.allSettled([jsm.streams.delete(name), ...creations]);

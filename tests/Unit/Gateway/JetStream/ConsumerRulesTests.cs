@@ -165,13 +165,26 @@ public sealed class ConsumerRulesTests
     public void ReplicatedConsumer_IsInTheLog_AndNoWatcherBecomesOne(int streamReplicas, string? durable, int replicas, bool isVolatile, bool mayBecome)
     {
         var (stream, cluster) = (Orders with { Replicas = streamReplicas }, new JetStreamLimits { MaxReplicas = 3 });
-        var watcher = new ConsumerConfig { Name = "W", AckPolicy = AckPolicy.None, MemoryStorage = true };
+        var watcher = new ConsumerConfig { Name = "W", AckPolicy = AckPolicy.None, MemoryStorage = true, MaxDeliveries = 1 };
         var asked = watcher with { DurableName = durable, Replicas = replicas };
         Assert.Equal(isVolatile, SettingsCodec.ToSettings(asked, "W", "S", created: 0).IsVolatile);
 
         Assert.Null(ConsumerRules.Settle(new() { Config = watcher }, stream, NoConsumers, cluster, out var current));
         var consumers = new Dictionary<string, ConsumerConfig> { ["W"] = current };
         Assert.Equal(mayBecome, ConsumerRules.Settle(new() { Config = asked }, stream, consumers, cluster, out _) is null);
+    }
+
+    /// <summary>The first two are what the libraries ask for. The clients of the others would not notice that they have lost their position.</summary>
+    [Theory]
+    [InlineData("to", 1, 1, true)]
+    [InlineData(null, 0, 1, true)]
+    [InlineData("to", 0, 0, false)]
+    [InlineData("to", 0, 1, false)]
+    [InlineData(null, 0, 0, false)]
+    public void ConsumerInMemory_IsInTheLog_UnlessItIsAnOrderedOne(string? subject, int maxDeliveries, int replicas, bool isVolatile)
+    {
+        var config = new ConsumerConfig { Name = "W", AckPolicy = AckPolicy.None, MemoryStorage = true, DeliverSubject = subject, Replicas = replicas };
+        Assert.Equal(isVolatile, SettingsCodec.ToSettings(config with { MaxDeliveries = maxDeliveries }, "W", "S", created: 0).IsVolatile);
     }
 
     [Fact]

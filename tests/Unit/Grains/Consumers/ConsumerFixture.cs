@@ -152,6 +152,9 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
         }
     }
 
+    async Task<ScanPage?> IPublishPort.ScanAsync(ChannelName channel, MessageScan scan) =>
+        await MessageScans.ReadAsync((await _host.OpenChannelAsync(channel, maxChannels: 0)).Channel!, scan);
+
     /// <summary>Takes a message out: as "deleted" one, "purged" with its subject, or "trimmed" with all before it, as limits do it.</summary>
     public async Task RemoveAsync(ulong sequence, string how)
     {

@@ -106,6 +106,31 @@ public sealed class LastingProgressTests
         Assert.Equal(3U, (await ReceiveAsync(fixture, 1, 1, 1))[^1].Deliveries);
     }
 
+    /// <summary>A worker has the second delivery, and gets its whole time from each new leader.</summary>
+    [Theory]
+    [InlineData(2)]
+    [InlineData(3)]
+    public async Task Redelivery_CountsUnderTheNextLeaders(int limit)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.a");
+        var consumer = await fixture.CreateAsync(Plain with { MaxDeliveries = limit });
+        await ReceiveAsync(fixture, 1);
+        await PutOffAsync(consumer, 1, TimeSpan.Zero);
+        await ReceiveAsync(fixture, 1, 1);
+        for (var leader = 0; leader < 2; leader++)
+        {
+            Assert.Equal(2UL, await CountAfterAsync(fixture, consumer, 9 * Minute));
+            consumer = await LeadAsync(fixture);
+        }
+
+        Assert.Equal(2UL, await CountAfterAsync(fixture, consumer, 9 * Minute));
+        Assert.Empty(fixture.Inboxes.GivenUp);
+        await CountAfterAsync(fixture, consumer, 2 * Minute);
+        Assert.Equal((ulong)limit, await CountAfterAsync(fixture, consumer, 11 * Minute));
+        Assert.Single(fixture.Inboxes.GivenUp);
+    }
+
     /// <summary>A new leader queues what its predecessor sent last, and only then reads the worker's answer.</summary>
     [Fact]
     public void MessageThatIsDue_CanStillBePutOff()

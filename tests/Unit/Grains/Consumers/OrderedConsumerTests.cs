@@ -340,9 +340,10 @@ public sealed class OrderedConsumerTests
 
     /// <summary>The worker is away while the letters are sent again, and one delivery is all that a message gets.</summary>
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task OriginalsThatAreSentAgain_WaitForRoom_AndUseUpNoDeliveryMeanwhile(bool hasNewLeader)
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    public async Task OriginalsThatAreSentAgain_WaitForRoom_AndUseUpNoDeliveryMeanwhile(bool hasNewLeader, bool deletesLetter)
     {
         await using var fixture = await ConsumerFixture.StartAsync();
         var dead = await fixture.CreateDeadAsync();
@@ -355,7 +356,7 @@ public sealed class OrderedConsumerTests
         fixture.Inboxes["to"].Rest = 0;
         foreach (var letter in (ulong[])[1, 2])
         {
-            await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, letter)!, isDropped: false, deletesLetter: true);
+            await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, letter)!, isDropped: false, deletesLetter);
         }
 
         if (hasNewLeader)
@@ -372,6 +373,30 @@ public sealed class OrderedConsumerTests
         await ReceiveAsync(fixture, 1, 2, 1);
         await AckAsync(consumer, 1);
         await ReceiveAsync(fixture, 1, 2, 1, 2);
+    }
+
+    [Fact]
+    public async Task OriginalThatIsSentAgainToItsWaitingKey_UsesUpNoDeliveryInAnUpdate()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var dead = await fixture.CreateDeadAsync();
+        var settings = Ordered with { DeadLetters = "DEAD", KeyWaits = true, MaxDeliveries = 1, AckWait = TimeSpan.FromDays(1) };
+        var consumer = await fixture.CreateAsync(settings);
+        await fixture.PublishAsync("s.a", "s.a");
+        await ReceiveAsync(fixture, 1);
+        await TerminateAsync(fixture, consumer, 1);
+        fixture.Inboxes["to"].Rest = 0;
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false, deletesLetter: true);
+
+        await fixture.Consumers.PutAsync(settings with { MaxHeld = 10 }, ConsumerIntent.Update);
+        consumer = (await fixture.Consumers.FindAsync("c"))!;
+        fixture.Time.Advance(TimeSpan.FromDays(2));
+        await AckAsync(consumer);
+
+        Assert.Empty(fixture.Inboxes.GivenUp);
+        fixture.Inboxes["to"].Subscribe();
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeliveryCount > 1);
+        await ReceiveAsync(fixture, 1, 1);
     }
 
     /// <summary>The next try would be taken for a duplicate, and the key would wait for a letter that is gone.</summary>
@@ -503,6 +528,56 @@ public sealed class OrderedConsumerTests
 
         await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: true);
         Assert.Equal(ConsumerOutcome.Done, (await fixture.Consumers.PutAsync(settings with { DeadLetters = "OTHER" }, ConsumerIntent.Update)).Outcome);
+    }
+
+    /// <summary>The first letter is purged within the duplicate window, so the new one needs another id.</summary>
+    [Theory]
+    [InlineData(StreamRetention.WorkQueue, "subject")]
+    [InlineData(StreamRetention.Interest, "")]
+    public async Task EndOfWaiting_StoresTheLettersThatAreGone_AndNoOthers(StreamRetention retention, string order)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(retention);
+        var dead = await fixture.CreateDeadAsync();
+        var settings = Ordered with { DeadLetters = "DEAD", KeyWaits = true };
+        var consumer = await fixture.CreateAsync(settings);
+        await fixture.PublishAsync("s.a", "s.b", "s.c");
+        await ReceiveAsync(fixture, 1, 2, 3);
+        foreach (var sequence in (ulong[])[1, 2, 3])
+        {
+            await TerminateAsync(fixture, consumer, sequence);
+        }
+
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 2)!, isDropped: true);
+        Assert.True(await dead.PurgeAsync(3));
+
+        await fixture.Consumers.PutAsync(settings with { OrderBy = order, KeyWaits = false }, ConsumerIntent.Update);
+
+        await fixture.UntilAsync(() => Task.FromResult(fixture.Channel.MessageCount == 0));
+        Assert.Equal(4UL, dead.LastSequence);
+        Assert.Equal(1UL, DeadLetterHeaders.Read(MessageLookup.Read(dead, 4)!.Headers)!.Sequence);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task MessageThatFailsAgain_KeepsItsEarlierLetter_IfANewOneHasNoRoom(bool keyWaits)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var dead = await fixture.CreateDeadAsync(static dead => dead with { MaxMessages = 1 });
+        var consumer = await fixture.CreateAsync(Ordered with { DeadLetters = "DEAD", KeyWaits = keyWaits });
+        await fixture.PublishAsync("s.a", "s.b");
+        await ReceiveAsync(fixture, 1, 2);
+        await TerminateAsync(fixture, consumer, 2);
+        await consumer.AcknowledgeAsync([new(1, AckMeaning.Ended)], isConfirmed: true);
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false, deletesLetter: true);
+        await ReceiveAsync(fixture, 1, 2, 2);
+
+        await consumer.AcknowledgeAsync([new(2, AckMeaning.Ended)], isConfirmed: true);
+
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeadLetters is { UnstoredCount: 1, ResentLetters: null });
+        Assert.Equal((1UL, false), (dead.LastSequence, dead.IsDeleted(1)));
+        await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false, deletesLetter: true);
+        await ReceiveAsync(fixture, 1, 2, 2, 2);
     }
 
     [Theory]

@@ -380,6 +380,39 @@ public sealed class SplitQueueTests
         Assert.InRange(fixture.Host.Level, 0, FormatLevels.KeysAndLetters);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task TakenJob_UsesUpNoDeliveryBeforeItIsPulled_UnderANewLeaderOrAfterARestore(bool isRestored)
+    {
+        await using var fixture = await NarrowAsync(Whole, answerBefore: new(1, AckMeaning.Again, Minute, Deliveries: 1));
+        var other = Other with { Address = "", Filters = ["s.c"], MaxDeliveries = 1 };
+        await fixture.PublishAsync("s.c");
+        var consumer = await fixture.CreateAsync(other);
+        await consumer.PullAsync(Pull("first", batch: 1));
+        await fixture.Inboxes["first"].ReceiveAsync(1);
+        await consumer.AcknowledgeAsync([new(2)], isConfirmed: true);
+        other = other with { Filters = ["s.b", "s.c"], Config = [1] };
+        await fixture.Consumers.PutAsync(other, ConsumerIntent.Update);
+        if (isRestored)
+        {
+            var progress = (await fixture.Consumers.InspectAsync("other", withProgress: true)).Single().Progress;
+            await fixture.Consumers.DeleteAsync("other");
+            await fixture.CreateAsync(other with { StartProgress = progress });
+        }
+
+        await fixture.LeadAsync();
+        await CountAfterAsync(fixture, 601 * Minute);
+
+        Assert.Empty(fixture.Inboxes.GivenUp);
+        await (await fixture.Consumers.FindAsync("other"))!.PullAsync(Pull("next", batch: 1));
+        Assert.Equal(1UL, (await fixture.Inboxes["next"].ReceiveAsync(1)).Single().Sequence);
+        await CountAfterAsync(fixture, Minute);
+        await fixture.LeadAsync();
+        await CountAfterAsync(fixture, 601 * Minute);
+        Assert.Single(fixture.Inboxes.GivenUp);
+    }
+
     /// <summary>The log has the reservation of all jobs, but not that the first went out: the time for that report does not pass.</summary>
     private static async Task<ConsumerFixture> LoseLeaderAfterOneJobAsync(ConsumerSettings whole, params string[] subjects)
     {
