@@ -123,8 +123,8 @@ public sealed record OldStream(string Name, long Created, string Config, OldStat
     /// <summary>The streams of the same account that it copies.</summary>
     public string[] Origins { get; init; } = [];
 
-    /// <summary>Those of them that it has not caught up with.</summary>
-    public string[] OriginsAhead { get; init; } = [];
+    /// <summary>The time of its oldest message in Unix nanoseconds; 0 if it has none.</summary>
+    public long FirstTimestamp { get; init; }
 
     /// <summary>Whether acks remove its messages.</summary>
     public bool RemovesAcknowledged { get; init; }
@@ -151,4 +151,16 @@ public sealed record StreamHandover(ConsumerSettings[] Consumers, SourceOffset[]
 
     /// <summary>The consumers that will get acknowledged messages once more.</summary>
     public string[] Repeating { get; init; } = [];
+
+    /// <summary>The consumers that may get messages from before their start.</summary>
+    public string[] Rewinding { get; init; } = [];
+
+    /// <summary>The origins in which only the stream's messages show its position, so that it may copy others again.</summary>
+    public string[] Unplaced { get; init; } = [];
+
+    /// <summary>Facts about its origins that the stream needs beside its positions.</summary>
+    public OriginMark[] Marks { get; init; } = [];
 }
+
+/// <summary>Tells a mirror or source that moves in which origin it has read, and that it has stored all matching messages behind a sequence.</summary>
+public sealed record OriginMark(string Name, string Key, StreamIncarnation Origin, ulong PassedTo);

@@ -14,6 +14,9 @@ public static class OriginGroups
     /// <summary>Stands for the group that an origin had before the copy was restored.</summary>
     public const ulong Restored = ulong.MaxValue;
 
+    /// <summary>Stands for an origin that a copy has read on nats-server and that is gone. No stream has its creation time, so the copy begins again.</summary>
+    public static StreamIncarnation Lost => new(Restored, Created: 1);
+
     /// <summary>
     /// Makes a restored stream ask its origin for its end before it copies on. A position beyond that end is then put back. Without this, an origin that was
     /// restored too, and got its former group number by chance, would be taken for unchanged.

@@ -5,7 +5,6 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
-using Bayou.Grains.Shared.Loading;
 using Bayou.Grains.Streams;
 using Bayou.Import;
 using Bayou.Records;
@@ -40,33 +39,27 @@ public sealed partial class ImportWriter
         var encryption = new RecordEncryption(_cipher, part => _metadata.Level >= FormatLevels.Of(part));
         var created = streams.ToDictionary(
             static stream => stream.Settings.Name, stream => (Stream: stream, Group: Create(stream.Settings)), StringComparer.Ordinal);
-        var filled = new Dictionary<GroupId, (ChannelStateMachine Machine, ulong Index)>();
+        var filled = new Dictionary<GroupId, (ChannelStateMachine Machine, ulong Index, ImportedSources Sources)>();
         var tallies = new List<StreamTally>();
         foreach (var (stream, group) in created.Values)
         {
             var filler = new StreamFiller(_store, group, stream, encryption, FoundingIndex, Term);
-            filled[group] = (filler.Fill(now, report, advance), filler.Index);
+            filled[group] = (filler.Fill(now, report, advance), filler.Index, filler.Sources);
             tallies.Add(filler.Tally);
         }
 
         foreach (var (stream, group) in created.Values)
         {
-            var (machine, index) = filled[group];
-            foreach (var source in stream.Settings.Sources.Where(static source => source is { IsLocal: true, Consumer: "" }))
+            var (machine, index, sources) = filled[group];
+            var copy = new ImportedCopy(stream, machine, _store.OpenLog(group));
+            foreach (var source in stream.Settings.Sources.Where(static source => source.IsLocal))
             {
-                if (created.TryGetValue(source.KeyBeside(stream.Settings.Name), out var copied))
-                {
-                    var floors = copied.Stream.SourceFloors?[ImportedStream.CopierKey(stream.Source.Name, source.Filters)] ?? [];
-                    Place(source, machine, floors.Cast<ulong?>().Min(), _store.OpenLog(copied.Group), filled[copied.Group].Machine.LastSequence);
-                }
+                copy.LinkSource(source, sources.Find(source), FindOrigin(source, stream));
             }
 
-            // A mirror that does not know its origin compares times with it, and those of the sequences that a filter has passed over are not the origin's.
-            if (stream.Settings.Mirror is { IsLocal: true } mirror && created.TryGetValue(mirror.KeyBeside(stream.Settings.Name), out var origin)
-                && machine.LastSequence > 0 && origin.Stream.Source.Messages?.LastSequence >= machine.LastSequence)
+            if (stream.Settings.Mirror is { IsLocal: true } mirror && FindOrigin(mirror, stream) is { } origin)
             {
-                var marks = new CopyMarks(new StreamIncarnation(origin.Group.Value, origin.Stream.Settings.Created), machine.LastSequence, From: 0);
-                machine.Apply(new ChannelCommand { Remove = new Remove { Remains = new Remains { Sources = { marks.ToRecords(OriginGroups.MirrorKey) } } } });
+                copy.LinkMirror(mirror, origin);
             }
 
             foreach (var consumer in stream.Consumers)
@@ -96,29 +89,11 @@ public sealed partial class ImportWriter
         }
 
         return tallies;
-    }
 
-    /// <summary>
-    /// Gives a source the position that its messages do not show. nats-server reads a work queue or an interest stream through a consumer, whose
-    /// <paramref name="floor"/> knows better than the time.
-    /// </summary>
-    private static void Place(StreamSource source, ChannelStateMachine machine, ulong? floor, IChannelLog origin, ulong last)
-    {
-        var after = floor is { } acknowledged ? Math.Min(acknowledged, last)
-            : !GoesOnByTime(source, machine) ? 0
-            : origin.TryFindByTime(machine.LastTimestamp, out var next) ? next - 1
-            : last;
-        if (after >= source.StartSequence && after > Math.Max(machine.Sources.GetValueOrDefault(source.Key), machine.Sources.GetValueOrDefault(source.Name)))
-        {
-            var position = new SourcePosition { Source = source.Key, Sequence = after };
-            machine.Apply(new ChannelCommand { Remove = new Remove { Remains = new Remains { Sources = { position } } } });
-        }
+        ImportedOrigin? FindOrigin(StreamSource origin, ImportedStream copy) => created.TryGetValue(origin.KeyBeside(copy.Settings.Name), out var found)
+            ? new ImportedOrigin(found.Stream, found.Group, filled[found.Group].Machine, _store.OpenLog(found.Group))
+            : null;
     }
-
-    /// <summary>Whether no message is left that shows the position of a source, so that nats-server would go on at the stream's last time.</summary>
-    private static bool GoesOnByTime(StreamSource source, ChannelStateMachine machine) => source.StartSequence == 0
-        && !machine.Sources.ContainsKey(source.Key) && !machine.Sources.ContainsKey(source.Name)
-        && machine.LastTimestamp > source.StartTime && (machine.FirstSequence > 1 || source.StartTime > 0);
 
     /// <summary>
     /// A consumer whose progress was in memory only. One that asks for the last message gets that of each of its subjects, since these are not known yet.

@@ -10,10 +10,16 @@ public sealed record ImportedStream(NatsStream Source, StreamSettings Settings, 
     /// <summary>The name of the other server that had its only replica, and is to get it back; null for none.</summary>
     public string? Home { get; init; }
 
-    /// <summary>The ack floors of the consumers through which sources have read it, by <see cref="CopierKey"/>.</summary>
-    public ILookup<string, ulong>? SourceFloors { get; init; }
+    /// <summary>The identity under which sources of nats-server have noted it; null if that is not known.</summary>
+    public string? Identity { get; init; }
 
-    /// <summary>Names a source by the stream that has it, and by its filters.</summary>
+    /// <summary>Whether an origin that is not imported with it may be in another region.</summary>
+    public bool MayHaveOriginsElsewhere { get; init; }
+
+    /// <summary>The progress of the consumers that nats-server has made for its mirrors and sources, by <see cref="CopierKey"/>; null without a file.</summary>
+    public ILookup<string, ConsumerFile?>? Copiers { get; init; }
+
+    /// <summary>Names a mirror or source by the stream that has it, and by its filters.</summary>
     public static string CopierKey(string stream, IEnumerable<string> filters) =>
         string.Join(' ', filters.Where(static filter => filter != ">").Order(StringComparer.Ordinal).Prepend(stream));
 }

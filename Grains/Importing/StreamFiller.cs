@@ -32,7 +32,6 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
     private readonly ChannelStateMachine _machine = new(StreamChannels.ChannelOf(stream.Settings));
     private readonly RecordBatchBuilder _builder = new(encryption, isKept: false);
     private readonly List<(ulong Sequence, uint Size)> _standIns = [];
-    private readonly Dictionary<string, ulong> _sources = new(StringComparer.Ordinal);
     private readonly List<RecordBatch> _run = [];
     private byte[] _runBuffer = [];
     private int _runLength;
@@ -42,6 +41,9 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
 
     /// <summary>The log index of the last batch.</summary>
     public ulong Index { get; private set; } = index;
+
+    /// <summary>The stream's sources as its files show them.</summary>
+    public ImportedSources Sources { get; } = new(stream.Source.Messages);
 
     public StreamTally Tally => new(stream, _found, _expired, _machine.MessageCount, _machine.LastSequence)
     {
@@ -60,11 +62,6 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
         if (stream.Source.Messages is not { } messages)
         {
             return _machine;
-        }
-
-        foreach (var (source, position) in messages.Sources.Positions.Where(static saved => !CopyMarks.IsMark(saved.Key)))
-        {
-            _sources[source] = position;
         }
 
         var (windowStart, bytes) = (UnixTime.Add(now, -stream.Settings.DuplicateWindow), 0L);
@@ -95,7 +92,7 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
 
         Flush(nextBytes: 0);
         var removal = RemovedRuns.ToEntry(_standIns);
-        removal.Remains = new Remains { Sources = { _sources.Select(static source => new SourcePosition { Source = source.Key, Sequence = source.Value }) } };
+        removal.Remains = new Remains { Sources = { Sources.Positions } };
         _machine.Apply(new ChannelCommand { Remove = removal });
         foreach (var (sequence, next) in messages.ReadSchedules().Where(schedule => _machine.Holds(schedule.Key)))
         {
@@ -110,10 +107,9 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
     private RecordFault Take(in BlockRecord record, bool isGone, long windowStart)
     {
         var headers = SenderHeader.Distrust(record.Headers);
-        if (stream.Settings.Sources.Length > 0 && SourceHeader.TryRead(headers, out var source, out var position)
-            && stream.Source.Messages!.Sources is var saved && (record.Sequence >= saved.Next || !saved.Positions.ContainsKey(source)))
+        if (stream.Settings.Sources.Length > 0)
         {
-            _sources[source] = position;
+            Sources.Note(headers, record.Sequence, record.Timestamp);
         }
 
         var id = !headers.IsEmpty && stream.Settings.DuplicateWindow > TimeSpan.Zero

@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Calls;
+using Bayou.Grains.Streams;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.LiveMigration;
@@ -44,7 +45,9 @@ public sealed partial class LiveStreamMigrationFinish(
             return null;
         }
 
+        var quiet = Task.Delay(QuietTime, time);
         pairs = await WaitForCopiesAsync(pairs);
+        await quiet;
         var check = new StreamFinishCheck(all, pairs);
         await accounts.ListAsync();
         check.Compare(accounts);
@@ -55,6 +58,14 @@ public sealed partial class LiveStreamMigrationFinish(
         }
 
         List<string> warnings = [.. check.Obstacles, .. check.Warnings];
+        if (!dryRun && Array.Exists(moves, static move => move.Handover.Marks.Length > 0))
+        {
+            // Mirrors and sources acknowledge late. What they have removed there before their floors were read, nothing would remove here.
+            await accounts.ListAsync();
+            await WaitForCopiesAsync([.. pairs.Where(static pair => pair.There?.RemovesAcknowledged == true)
+                .Select(pair => pair with { There = accounts.Find(pair.Name) })]);
+        }
+
         var failures = dryRun ? [] : await OpenAsync(moves);
         if (!dryRun && check.Obstacles.Count == 0)
         {
@@ -107,16 +118,15 @@ public sealed partial class LiveStreamMigrationFinish(
         ? pair
         : pair with { Stats = await LeaderCalls.RetryAsync(time, () => grains.GetStream(stream.Channel).InspectAsync(new StreamQuestion())) };
 
-    /// <summary>Waits until the copies have what the old server had a moment ago, and at least for <see cref="QuietTime"/>.</summary>
+    /// <summary>Waits until the copies have what the old server had a moment ago, or for <see cref="CatchUpTime"/>.</summary>
     private async Task<StreamPair[]> WaitForCopiesAsync(StreamPair[] pairs)
     {
-        var (begun, quiet) = (time.GetTimestamp(), Task.Delay(QuietTime, time));
+        var begun = time.GetTimestamp();
         while (true)
         {
             pairs = await ForEachAsync(pairs, pair => pair.IsEqual ? Task.FromResult(pair) : InspectAsync(pair));
             if (Array.TrueForAll(pairs, static pair => pair.IsEqual || pair.Obstacle is not null) || time.GetElapsedTime(begun) > CatchUpTime)
             {
-                await quiet;
                 return pairs;
             }
 
@@ -132,6 +142,10 @@ public sealed partial class LiveStreamMigrationFinish(
             if (accounts.Find(pair.Name) is { } old && old.Created == pair.Here!.Created)
             {
                 handover = await accounts.Of(pair.Name).ReadHandoverAsync(old, accounts.Beside(pair.Name), CancellationToken.None);
+
+                // With force the copy may lack messages that the positions count.
+                var positions = pair.Stats?.LastSequence >= old.State.Last ? handover.Sources : [];
+                handover = handover with { Sources = [.. positions, .. await EncodeAsync(pair.Name, handover.Marks, accounts)] };
             }
 
             check.Note(pair.Name, handover, await remote!.FinishMoveAsync(pair.Here!, handover, dryRun: true));
@@ -142,6 +156,23 @@ public sealed partial class LiveStreamMigrationFinish(
         }
 
         return new Move(pair, handover);
+    }
+
+    /// <summary>The marks as a log keeps them. An origin that was finished earlier, and then deleted on the old server, is not lost.</summary>
+    private async Task<List<SourceOffset>> EncodeAsync(string stream, OriginMark[] marks, OldAccounts accounts)
+    {
+        List<SourceOffset> encoded = [];
+        foreach (var mark in marks)
+        {
+            var origin = ChannelKey.Parse(stream).Beside(mark.Name).ToString();
+            if (accounts.Find(origin) is not null || await grains.GetGrain<IStreamsGrain>(0).FindAsync(origin) is null)
+            {
+                encoded.AddRange(new CopyMarks(mark.Origin, mark.PassedTo, From: 0).ToRecords(mark.Key)
+                    .Select(static record => new SourceOffset(record.Source, record.Sequence)));
+            }
+        }
+
+        return encoded;
     }
 
     /// <summary>Opens the streams, and names those that stay copies. Mirrors and sources come first, so that their origins keep messages for them.</summary>

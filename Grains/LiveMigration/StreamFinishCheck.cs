@@ -65,6 +65,10 @@ internal sealed class StreamFinishCheck(StreamPair[] all, StreamPair[] wanted)
         Array.ForEach(handover.InUse, name => _obstacles.Enqueue(("Clients are still reading from the other server, by", $"{stream} > {name}")));
         Array.ForEach(handover.Repeating, name =>
             _warnings.Enqueue(("These consumers begin at their oldest unacknowledged message, and may get later ones again", $"{stream} > {name}")));
+        Array.ForEach(handover.Rewinding, name =>
+            _warnings.Enqueue(("These consumers have not acknowledged their first message, and may get older ones too", $"{stream} > {name}")));
+        Array.ForEach(handover.Unplaced, name =>
+            _warnings.Enqueue(("These sources go on behind the newest message that shows their position, and may copy some again", $"{stream} < {name}")));
     }
 
     /// <summary>The warning about streams that got messages on the old server while they were being opened; none if there are none.</summary>

@@ -145,7 +145,9 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
     private async Task<bool> TryAdoptAsync(StreamIncarnation found, ulong after, StreamExcerpt answer, bool isNew)
     {
         var (known, common) = (_marks.Origin, Math.Min(after, answer.Last));
-        var isAnother = known != default && known != found && (known.Created != found.Created || found.Created == 0);
+
+        // A copy that has got nothing from a lost origin still has to obey its start option.
+        var isAnother = known != default && known != found && (known.Created != found.Created || found.Created == 0) && !(isNew && known == OriginGroups.Lost);
         if (!isAnother && (isNew || common == after))
         {
             // An origin from the same backup may still have jobs that are copied. They go, as they would have.

@@ -22,6 +22,9 @@ public sealed class Description
 
     public DateTimeOffset Created { get; }
 
+    /// <summary>The creation time as nats-server wrote it, with every nanosecond.</summary>
+    public string CreatedText { get; internal init; } = "";
+
     /// <summary>The level of the API that the settings need; null if a version before 2.11 has written them.</summary>
     public int? RequiredLevel => int.TryParse(Config.Field("metadata").Text("_nats.req.level"), CultureInfo.InvariantCulture, out var level) ? level : null;
 
@@ -48,7 +51,7 @@ public sealed class Description
         // The file has these two beside the settings, which have a name in lower case.
         config.Remove(CreatedField);
         config.Remove("Name");
-        return new Description(JsonElement.Parse(config.ToJsonString()), whole.Time(CreatedField)) { Key = key };
+        return new Description(JsonElement.Parse(config.ToJsonString()), whole.Time(CreatedField)) { Key = key, CreatedText = whole.Text(CreatedField) };
     }
 
     /// <summary>Whether the description of a stream has the checksum that stands beside it.</summary>

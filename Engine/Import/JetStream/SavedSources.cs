@@ -12,16 +12,16 @@ namespace Bayou.Import.JetStream;
 /// </summary>
 /// <param name="Next">Messages from this sequence on are newer than the positions.</param>
 /// <param name="Positions">By the keys of the sources, as far as the header of a copied message has them.</param>
-public sealed record SavedSources(ulong Next, IReadOnlyDictionary<string, ulong> Positions)
+public sealed record SavedSources(ulong Next, IReadOnlyDictionary<string, (ulong Sequence, string Identity)> Positions)
 {
     private const string File = "sources.db";
 
-    private static readonly SavedSources None = new(0, new Dictionary<string, ulong>(StringComparer.Ordinal));
+    private static readonly SavedSources None = new(0, new Dictionary<string, (ulong, string)>(StringComparer.Ordinal));
 
     /// <summary>Reads the file in the folder of a stream. Without one, or with one that a crash has cut short, there are no positions.</summary>
     internal static SavedSources Read(NatsFolder folder, Action<Damage> report)
     {
-        var positions = new Dictionary<string, ulong>(StringComparer.Ordinal);
+        var positions = new Dictionary<string, (ulong, string)>(StringComparer.Ordinal);
         if (!folder.Has(File))
         {
             return None;
@@ -40,8 +40,7 @@ public sealed record SavedSources(ulong Next, IReadOnlyDictionary<string, ulong>
             for (; count > 0; count--)
             {
                 var key = string.Join(' ', Encoding.UTF8.GetString(reader.Read(reader.ReadNumber())).Split(' ').Take(3));
-                positions[key] = reader.ReadNumber();
-                reader.Read(reader.ReadNumber());
+                positions[key] = (reader.ReadNumber(), Encoding.UTF8.GetString(reader.Read(reader.ReadNumber())));
             }
 
             return new SavedSources(next, positions);

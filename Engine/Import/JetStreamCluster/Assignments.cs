@@ -123,7 +123,7 @@ internal sealed record Assignment(Description Description, string Group, IReadOn
     public bool HasLog { get => field || Peers.Count > 1; private init; }
 
     public static Assignment Of(JsonElement fields, string settings) => new(
-        new Description(fields.Field(settings), fields.Time("created")),
+        new Description(fields.Field(settings), fields.Time("created")) { CreatedText = fields.Text("created") },
         fields.Field("group").Text("name"),
         [.. fields.Field("group").Field("peers").Items().Select(static peer => peer.ValueKind == JsonValueKind.String ? peer.GetRawText()[1..^1] : "")])
     {

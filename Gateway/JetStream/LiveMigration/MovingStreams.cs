@@ -27,6 +27,19 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             ? throw new IOException($"consumer {consumer.Name}: {error.Description}")
             : RemoteApi.Read<ConsumerConfig>(consumer.Config);
 
+    /// <summary>
+    /// The sequence up to which a consumer needs nothing. One that began at the last message, and shows no floor yet, has got every message since unless it
+    /// has a filter. So it began no earlier than its deliveries and the stream's gaps allow.
+    /// </summary>
+    public static ulong FloorOf(OldStream stream, RemoteConsumer consumer, ConsumerConfig config)
+    {
+        var (delivered, state) = (consumer.Delivered, stream.State);
+        var gaps = state.Messages == 0 ? 0 : state.Last + 1 - state.First - state.Messages;
+        return consumer.AckPendingCount == 0 ? delivered.Stream
+            : consumer.AckFloor.Stream > 0 || config is not { DeliverPolicy: DeliverPolicy.Last, Filters: [] or [">"] } ? consumer.AckFloor.Stream
+            : delivered.Stream - Math.Min(delivered.Stream, delivered.Consumer + gaps);
+    }
+
     /// <inheritdoc cref="IOldAccount.PutCopyAsync"/>
     public async Task<string?> PutAsync(OldStream old, bool dryRun)
     {
@@ -73,7 +86,7 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         {
             (0, ConsumerStart.New) => settings with { Start = ConsumerStart.Time, StartTime = settings.Created },
             (0, ConsumerStart.Time or ConsumerStart.Sequence) => settings,
-            _ => settings with { Start = ConsumerStart.Sequence, StartAfter = done.Stream, StartDeliveries = done.Consumer },
+            _ => settings with { Start = ConsumerStart.Sequence, StartAfter = FloorOf(stream, consumer, config), StartDeliveries = done.Consumer },
         };
     }
 

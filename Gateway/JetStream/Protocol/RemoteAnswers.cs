@@ -32,7 +32,15 @@ internal sealed record RemoteOrigin : RemoteAnswer
 
     public ExternalConfig? External { get; init; }
 
+    public string? FilterSubject { get; init; }
+
+    public IReadOnlyList<TransformConfig>? SubjectTransforms { get; init => field = Optional.ObjectsOf(value); }
+
     public ulong Lag { get; init; }
+
+    /// <summary>The sequence in the origin of the last message that is stored; 0 for none, and before nats-server 2.15.1.</summary>
+    [JsonPropertyName("seq")]
+    public ulong Sequence { get; init; }
 
     /// <summary>Nanoseconds since the last contact with the origin; negative for never.</summary>
     public long Active { get; init; }

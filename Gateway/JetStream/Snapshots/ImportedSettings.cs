@@ -77,13 +77,10 @@ public static class ImportedSettings
         return settings.IsVolatile ? null : settings with { TakesOver = string.Empty };
     }
 
-    /// <summary>The stream of the same account and <paramref name="domain"/> that sources through a consumer, and its filters; null for others.</summary>
+    /// <summary>The stream of the same account and <paramref name="domain"/> that copies through a consumer, and its filters; null for others.</summary>
     /// <exception cref="InvalidDataException">The consumer's settings cannot be read.</exception>
     public static (string Stream, IReadOnlyList<string> Filters)? FindCopier(NatsConsumer consumer, string account, string? domain) =>
-        Read<ConsumerConfig>(consumer.Description) is var config && IsOfLocalCopy(config, account, domain)
-        && config.Metadata!.TryGetValue("_nats.src.stream", out var stream)
-            ? (stream, config.Filters)
-            : null;
+        Read<ConsumerConfig>(consumer.Description) is var config && FindLocalCopy(config, account, domain) is { } stream ? (stream, config.Filters) : null;
 
     /// <summary>Whether a stream of interest keeps messages for a mirror or source whose consumer is not taken over.</summary>
     /// <exception cref="InvalidDataException">The settings cannot be read.</exception>
@@ -93,6 +90,9 @@ public static class ImportedSettings
 
     /// <summary>The id by which the servers of a cluster know the one with this name.</summary>
     public static string IdOf(string server) => SubjectNames.Hash(server);
+
+    /// <summary>The identity by which sources tell a stream from earlier ones of its name, from 2.15 on; null if its creation time is not known.</summary>
+    public static string? IdentityOf(NatsStream stream) => stream.Description.CreatedText is { Length: > 0 } created ? SubjectNames.Hash(created) : null;
 
     /// <summary>The mirror or source of the same account and <paramref name="domain"/> for which nats-server has made a consumer; null for others.</summary>
     internal static string? FindLocalCopy(ConsumerConfig config, string account, string? domain) => !IsOfLocalCopy(config, account, domain) ? null

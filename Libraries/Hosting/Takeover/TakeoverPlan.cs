@@ -69,7 +69,9 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
             _streams.Add(new ImportedStream(stream, settings, consumers)
             {
                 Home = stream.Peers is [var only] ? lenders.FirstOrDefault(server => ImportedSettings.IdOf(server) == only) : null,
-                SourceFloors = stream.Consumers.ToLookup(CopierOf, FloorOf, StringComparer.Ordinal),
+                Identity = ImportedSettings.IdentityOf(stream),
+                MayHaveOriginsElsewhere = IsOneRegion,
+                Copiers = stream.Consumers.ToLookup(CopierOf, static consumer => consumer.Progress, StringComparer.Ordinal),
             });
             (stream.Messages is null ? log.Warn : (Action<string>)log.Tell)($"Stream {stream}: {Describe(stream)}, consumers: {consumers.Count}");
             notes.ForEach(note => log.Warn($"Stream {stream}: {note}"));
@@ -82,9 +84,6 @@ internal sealed class TakeoverPlan(bool isEncrypting, string? domain, IReadOnlyL
         string CopierOf(NatsConsumer consumer) =>
             ImportedSettings.FindCopier(consumer, stream.Account, domain) is var (name, filters) ? ImportedStream.CopierKey(name, filters) : "";
     }
-
-    private static ulong FloorOf(NatsConsumer consumer) =>
-        consumer.Progress is { } progress ? progress.Pending.Select(static sequence => sequence - 1).Append(progress.LastSent).Min() : 0;
 
     private static string Describe(NatsStream stream) => stream.Messages is not { } messages ? "created empty, since no file has its messages"
         : $"{messages.Count} messages up to sequence {messages.LastSequence}, {NewStore.SizeOf(messages.Bytes)}"

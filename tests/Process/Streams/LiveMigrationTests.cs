@@ -218,6 +218,83 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         }
     }
 
+    /// <summary>The old server shows no lag for a last message that a full stream has refused.</summary>
+    [Fact]
+    public async Task Sources_go_on_at_the_message_that_they_had_no_room_for_and_copy_none_again()
+    {
+        const string Full = "\"discard\":\"new\",\"sources\":[{\"name\":\"IN\"}],";
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await FillAsync(there, "IN", "", 1, 4);
+        await there.PutCopyAsync("FULL", Full + "\"max_msgs\":3,");
+        await there.PutCopyAsync("SEQ", "\"sources\":[{\"name\":\"IN\",\"opt_start_seq\":2}],");
+        await there.PutCopyAsync("TIME", "\"sources\":[{\"name\":\"IN\",\"opt_start_time\":\"2020-01-01T00:00:00Z\"}],");
+        await there.PutCopyAsync("LATER", "\"sources\":[{\"name\":\"IN\",\"opt_start_seq\":6}],");
+        await there.ExpectAsync("FULL", "1 2 3");
+        await there.ExpectAsync("SEQ", "2 3 4");
+        await there.ExpectAsync("TIME", "1 2 3 4");
+        await there.Connection.AskJetStreamAsync("STREAM.PURGE.SEQ");
+        await there.Connection.AskJetStreamAsync("STREAM.PURGE.TIME");
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "IN", "FULL", "SEQ", "TIME", "LATER");
+
+        Assert.Equal((0, "Clients publish here from now on. Streams: 5, consumers: 0.\n"), await MirrorAsync(server, "finish"));
+        await here.PutCopyAsync("FULL", Full, "UPDATE");
+        await PublishAsync(here, "IN", 5, 6);
+        await here.ExpectAsync("FULL", "1 2 3 4 5 6");
+        await here.ExpectAsync("SEQ", "5 6");
+        await here.ExpectAsync("TIME", "5 6");
+        await here.ExpectAsync("LATER", "6");
+    }
+
+    /// <summary>Older versions show no ack floor before the first ack. The second consumer has passed a gap.</summary>
+    [Fact]
+    public async Task Consumer_that_began_at_the_last_message_and_has_not_acknowledged_it_goes_on_there()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        foreach (var stream in (string[])["S", "GAP"])
+        {
+            await FillAsync(there, stream, "", 1, 5);
+            await there.PutConsumerAsync(stream, "\"deliver_policy\":\"last\",");
+            await PublishAsync(there, stream, 6, 8);
+        }
+
+        await there.Connection.AskJetStreamAsync("STREAM.MSG.DELETE.GAP", """{"seq":6}""");
+        Assert.Equal(("5 6", "5 7"), (await TakeAsync(there, "S", acknowledges: [false, false]), await TakeAsync(there, "GAP", acknowledges: [false, false])));
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "S", "GAP");
+
+        Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
+        Assert.Equal(("5 6", "5 7"), (await TakeAsync(here, "S", acknowledges: [true, true]), await TakeAsync(here, "GAP", acknowledges: [true, true])));
+    }
+
+    /// <summary>Bayou stands in for a nats-server from 2.14 on, and a client for the subscription by which that reads the consumer.</summary>
+    [Fact]
+    public async Task Consumer_that_a_source_names_is_no_client_that_still_reads()
+    {
+        var old = await _servers.StartAsync(BayouServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await there.CreateAsync("JOBS", Queue);
+        await there.PutCopierAsync("JOBS");
+        await there.PutCopyAsync("ALL", "\"sources\":[{\"name\":\"JOBS\",\"consumer\":{\"name\":\"c\",\"deliver_subject\":\"unused\"}}],");
+        await PublishAsync(there, "JOBS", 1, 2);
+        await there.ExpectAsync("ALL", "1 2");
+        await there.ExpectAsync("JOBS", "");
+        there.Connection.Subscribe("unused");
+        await UntilAsync(() => there.Connection.AskJetStreamAsync("CONSUMER.INFO.JOBS.c"), static info => info.TryGetProperty("push_bound", out _));
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "JOBS", "ALL");
+
+        Assert.Equal((0, "Clients publish here from now on. Streams: 2, consumers: 1.\n"), await MirrorAsync(server, "finish"));
+        await here.PublishAsync("JOBS.x", "3");
+        await here.ExpectAsync("ALL", "1 2 3");
+        await here.ExpectAsync("JOBS", "");
+    }
+
     [Fact]
     [Trait("Stage", "long")]
     public async Task A_large_copy_survives_kills_and_an_old_server_that_has_lost_its_disk()

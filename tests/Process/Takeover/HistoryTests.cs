@@ -193,6 +193,95 @@ public sealed class HistoryTests
         Assert.Equal("new"u8.ToArray(), copied.GetProperty("data").GetBytesFromBase64());
     }
 
+    /// <summary>
+    /// From 2.14 on, nats-server copies through a consumer, which it acknowledges late. Here a client's consumer is given the settings of one. It has
+    /// passed over the first message, and another consumer still needs the last.
+    /// </summary>
+    [Theory]
+    [InlineData("src", """ "sources":[{"name":"I","opt_start_seq":2}] """)]
+    [InlineData("mirror", """ "mirror":{"name":"I","opt_start_seq":2} """, Traits = ["Stage", "long"])]
+    [Trait("Stage", "extended")]
+    public async Task Messages_that_a_copy_has_stored_and_not_acknowledged_leave_their_origin(string kind, string origin)
+    {
+        const string Acks = ""","ack_policy":"explicit" """;
+        using var site = new Site();
+        await using (var nats = await site.StartNatsServerAsync())
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await client.CreateStreamAsync("I", ""","retention":"interest" """);
+            await client.CreateConsumerAsync("I", "first", Acks + ""","filter_subject":"I.a" """);
+            await client.CreateConsumerAsync("I", "slow", Acks + ""","filter_subject":"I.d" """);
+            await client.StoreAsync("I.a", "not copied");
+            await client.CreateConsumerAsync("I", "copier", Acks + ""","deliver_policy":"new" """);
+            foreach (var key in "bcd")
+            {
+                await client.StoreAsync($"I.{key}", "copied");
+            }
+
+            Assert.Equal(3, (await client.PullAsync("I", "copier", 3)).Count);
+            await client.AskJetStreamAsync("STREAM.CREATE.ALL", $$"""{"name":"ALL",{{origin}}}""");
+            await Eventually.HoldsAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 3);
+            await nats.InterruptAsync();
+        }
+
+        Directory.Delete(site.FileOf("I", "obs/first"), recursive: true);
+        await File.WriteAllTextAsync(
+            site.FileOf("I", "obs/copier/meta.inf"),
+            $$"""{"durable_name":"copier","sourcing":true,"metadata":{"_nats.{{kind}}.acc":"$G","_nats.{{kind}}.stream":"ALL"} }""",
+            TestContext.Current.CancellationToken);
+        await using var bayou = await site.StartBayouAsync();
+        await using var later = await NatsConnection.ConnectAsync(site.Port);
+        await Eventually.HoldsAsync(async () => (await later.StateOfAsync("I")).Number("messages") <= 2);
+        var state = await later.StateOfAsync("I");
+        Assert.Equal((2, 1, 3), (state.Number("messages"), state.Number("first_seq"), (await later.StateOfAsync("ALL")).Number("messages")));
+        await later.AskJetStreamAsync("STREAM.MSG.GET.I", """{"seq":4}""");
+    }
+
+    /// <summary>One origin is replaced while its copies are away, and the other one was in memory. Both outgrow the positions before they are read.</summary>
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Copies_of_an_origin_that_was_created_again_get_its_first_messages()
+    {
+        using var site = new Site();
+        var aside = Path.Combine(site.Store, "aside");
+        string[] copies = ["ALL", "COPY", "KEPT"];
+        await using (var nats = await site.StartNatsServerAsync())
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await FillAsync(client, "S", "", count: 2);
+            await FillAsync(client, "MEMORY", ""","storage":"memory" """, count: 2);
+            await client.CreateStreamAsync("ALL", ""","sources":[{"name":"S"}]""");
+            await client.CreateStreamAsync("KEPT", ""","sources":[{"name":"MEMORY"}]""");
+            await client.AskJetStreamAsync("STREAM.CREATE.COPY", """{"name":"COPY","mirror":{"name":"S"}}""");
+            await ExpectAsync(client, count: 2);
+            await nats.InterruptAsync();
+        }
+
+        Array.ForEach(copies, copy => Directory.Move(site.FileOf(copy, ""), aside + copy));
+        await using (var nats = await site.StartNatsServerAsync())
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await client.AskJetStreamAsync("STREAM.DELETE.S");
+            await FillAsync(client, "S", "", count: 3);
+            await nats.InterruptAsync();
+        }
+
+        Array.ForEach(copies, copy => Directory.Move(aside + copy, site.FileOf(copy, "")));
+        await using var bayou = await site.StartBayouAsync();
+        await using var later = await NatsConnection.ConnectAsync(site.Port);
+        await FillAsync(later, "MEMORY", ""","storage":"memory" """, count: 3);
+        await ExpectAsync(later, count: 5);
+
+        static async Task FillAsync(NatsConnection client, string stream, string settings, int count)
+        {
+            await client.CreateStreamAsync(stream, settings);
+            await Task.WhenAll(Enumerable.Range(0, count).Select(_ => client.StoreAsync($"{stream}.a", "x")));
+        }
+
+        Task ExpectAsync(NatsConnection client, int count) =>
+            Task.WhenAll(copies.Select(copy => Eventually.HoldsAsync(async () => (await client.StateOfAsync(copy)).Number("messages") == count)));
+    }
+
     /// <summary>Observes both accounts of <see cref="Accounts"/>.</summary>
     internal static async Task<List<string>> ObserveAsync(int port, Func<Observation, Task<List<string>>> observe)
     {

@@ -20,7 +20,7 @@ public sealed partial class ConstantTimeTests
             ConsumerRules.DefaultInactiveThreshold ConsumerRules.DefaultPinTimeout ConsumerRules.ShortestExpiry ConsumerRules.ShortestHeartbeat
             DurableHandover.Timeout ExternalReader.FirstTimeout ExternalReader.LongestTimeout ExternalReader.Spacing LiveChannelMigration.PingInterval
             MqttConnection.ConnectTimeout MqttConnection.LongestUnread MqttConnection.Patience
-            OwnWindow Partition.Timeout PartitionCheck.Pause PullRequest PushSession.Heartbeat PushSession.InactiveThreshold
+            OldOrigins.RetryTime OwnWindow Partition.Timeout PartitionCheck.Pause PullRequest PushSession.Heartbeat PushSession.InactiveThreshold
             RemoteApi.Timeout ReplicaAdvisories.Interval SessionRequests.LongestLookup SettingsCodec.NoRedelivery StanGateway.DiscoveryTimeout
             StreamRules.DefaultDuplicateWindow StreamRules.ShortestTime StreamSnapshots.SubscriptionTimeout StreamSnapshots.Timeout
             """,

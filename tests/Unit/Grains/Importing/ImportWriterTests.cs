@@ -4,8 +4,11 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Importing;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Sessions;
+using Bayou.Grains.Shared.Loading;
+using Bayou.Grains.Streams;
 using Bayou.Import;
 using Bayou.Import.Wire;
 using Bayou.Records;
@@ -165,8 +168,41 @@ public sealed class ImportWriterTests : IDisposable
         byte[] block = [.. NatsFiles.Stored(1, 1, header: $"{Source} A 4 > > a x"), .. NatsFiles.Stored(1, 3, header: $"{Source} B 2 > > a x")];
         byte[] saved = [1, .. BitConverter.GetBytes(3L), .. BitConverter.GetBytes(3L), 5, .. "A > >"u8, 5, 0, 5, .. "B > >"u8, 9, 0, 5, .. "C > >"u8, 7, 0];
         var files = new NatsFiles().WithStream(""","sources":[{"name":"A"},{"name":"B"},{"name":"C"}]""").With("msgs/1.blk", block).With("sources.db", saved);
-        Assert.Equal(["A > > 5", "B > > 2", "C > > 7"], TakeOver(files).Sources.Select(static source => $"{source.Key} {source.Value}").Order());
+        var positions = TakeOver(files).Sources.Where(static source => !CopyMarks.IsMark(source.Key));
+        Assert.Equal(["A > > 5", "B > > 2", "C > > 7"], positions.Select(static source => $"{source.Key} {source.Value}").Order());
     }
+
+    /// <summary>The origin is older than the copy and has enough messages, so only the identity can tell.</summary>
+    [Theory]
+    [InlineData("", null, false)]
+    [InlineData(" same", null, false)]
+    [InlineData(" other", null, true)]
+    [InlineData(" other", "same", false)]
+    [InlineData(" same", "other", true)]
+    public void Source_BeginsAgain_IfItHasNotedAnotherIdentityThanItsOriginHas(string inHeader, string? inFile, bool isLost)
+    {
+        var files = new NatsFiles().WithStream(created: "1970-01-01T00:00:00Z").With("msgs/1.blk", NatsFiles.BlockOf(1, 1, 2, 3));
+        var origin = files.Open().ReadStreams().Single();
+        files = new NatsFiles().WithStream(""","sources":[{"name":"A"}]""")
+            .With("msgs/1.blk", NatsFiles.Stored(1, 1, header: $"Nats-Stream-Source: A 3 > > a{inHeader}"));
+        if (inFile is not null)
+        {
+            byte[] identity = [(byte)inFile.Length, .. System.Text.Encoding.ASCII.GetBytes(inFile)];
+            files.With("sources.db", [1, .. BitConverter.GetBytes(1L), .. BitConverter.GetBytes(3L), 5, .. "A > >"u8, 2, .. identity]);
+        }
+
+        var settings = ImportedSettings.Of(origin, static _ => { }) with { Name = "A" };
+        var marks = CopyMarks.Read(TakeOver(files, new ImportedStream(origin, settings, []) { Identity = "same" }).Sources, "A > >");
+
+        Assert.Equal(isLost ? OriginGroups.Lost : new StreamIncarnation(2, 0), marks.Origin);
+
+        // The file is newer than the message, whose higher position must not count.
+        Assert.Equal(inFile == "same" ? 2UL : 0, marks.From);
+    }
+
+    [Fact]
+    public void Identity_IsThatOfNatsServer_WhichCountsEveryNanosecond() => Assert.Equal(
+        "eg2Jm4Kl", ImportedSettings.IdentityOf(new NatsFiles().WithStream(created: "2027-01-05T19:06:29.545847424Z").Open().ReadStreams().Single()));
 
     /// <summary>
     /// Only the first of three jobs is pending, and the second is counted. The others may be unfinished: a reset, a wider filter and a purge of nats-server 2.9
@@ -210,7 +246,7 @@ public sealed class ImportWriterTests : IDisposable
         return new ReplicaPosition().Restore(recovered.State, recovered.AppliedIndex, recovered.AppliedTerm, out _).Span;
     }
 
-    private ChannelStateMachine TakeOver(NatsFiles files)
+    private ChannelStateMachine TakeOver(NatsFiles files, params ImportedStream[] others)
     {
         var stream = files.Open().ReadStreams().Single();
         var settings = ImportedSettings.Of(stream, static _ => { });
@@ -218,7 +254,7 @@ public sealed class ImportWriterTests : IDisposable
         using (var empty = StoreFixture.Open(_disk))
         {
             var writer = new ImportWriter(empty, ClusterSettings.Alone, 1, new SessionEpoch(77), static () => 1, static (_, _) => default);
-            writer.AddStreams([new ImportedStream(stream, settings, consumers)], now: 0, files.Damage.Add, static _ => { });
+            writer.AddStreams([new ImportedStream(stream, settings, consumers), .. others], now: 0, files.Damage.Add, static _ => { });
             writer.Complete();
         }
 
