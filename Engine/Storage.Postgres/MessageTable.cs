@@ -63,6 +63,10 @@ internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway)
         return found is [var (first, last, storedAt)] && first <= sequence ? (first, last, storedAt) : null;
     }
 
+    /// <summary>False while a dump is being restored.</summary>
+    /// <exception cref="DatabaseAwayException">The database does not answer.</exception>
+    public bool IsWhole() => Query(StoreTables.AreWhole, static reader => reader.GetValue(0) is true) is [true];
+
     private List<T> Query<T>(string text, Func<NpgsqlDataReader, T> read, params ReadOnlySpan<long> parameters)
     {
         if (isAway())

@@ -316,7 +316,10 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
         ulong FirstOf(in MessageRange range) => withTrimmed ? range.Kept : range.First;
     }
 
-    private StorageCorruptException Missing(ulong sequence) => new("MessageBatch", (long)sequence, $"group {group} has lost this message");
+    /// <summary>A reader may meet the empty table of a restore before the writer has noticed that.</summary>
+    private Exception Missing(ulong sequence) => table.IsWhole()
+        ? new StorageCorruptException("MessageBatch", (long)sequence, $"group {group} has lost this message")
+        : new DatabaseAwayException(StoreTables.Incomplete());
 
     private void Evict(ulong last)
     {

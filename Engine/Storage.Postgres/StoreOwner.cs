@@ -86,9 +86,9 @@ internal static class StoreOwner
         }
 
         var (identity, isSuspect, level) = await ClaimAsync(connection, [watch.Epoch, server, claim], cancellation) ?? throw InUse(watch);
-        if (isSuspect)
+        if (isSuspect || watch.IsRestored)
         {
-            // The former owner had not released the store when the database switched history, as in a failover, so messages may be lost.
+            // The former owner had not released the store when the database went back, as in a failover or a restore, so messages may be lost.
             await using var suspect = new NpgsqlCommand(SuspectLoss, connection);
             await suspect.ExecuteNonQueryAsync(cancellation);
         }

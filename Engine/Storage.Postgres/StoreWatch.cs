@@ -28,9 +28,6 @@ public sealed class StoreWatch : IDisposable
     private long _seenAt;
     private long? _absentSince;
 
-    /// <summary>Whether a restore was seen, and no owner's session since.</summary>
-    private bool _isRestored;
-
     /// <summary>Watches the store that <paramref name="options"/> name, and tells <paramref name="log"/> why it could not be taken over.</summary>
     public StoreWatch(PostgresStoreOptions options, TimeProvider time, Action<string> log)
     {
@@ -47,6 +44,9 @@ public sealed class StoreWatch : IDisposable
 
     /// <summary>Epoch of the owner that was seen last.</summary>
     internal long Epoch => _seen?.Epoch ?? 0;
+
+    /// <summary>Whether a restore was seen, and no owner's session since. The owner's row is that of the dump then, and messages may be missing.</summary>
+    internal bool IsRestored { get; private set; }
 
     /// <summary>Name that the owning server gives itself; empty if the store never had an owner.</summary>
     public string Owner { get; private set; } = "";
@@ -115,7 +115,7 @@ public sealed class StoreWatch : IDisposable
     /// <summary>Notes that the store is being restored, and returns false, since it is not free then.</summary>
     private bool AwaitRestore()
     {
-        _isRestored = true;
+        IsRestored = true;
         Lose(StoreTables.Incomplete());
         return false;
     }
@@ -138,11 +138,11 @@ public sealed class StoreWatch : IDisposable
         }
 
         _absentSince = owner.GetBoolean(4) ? null : _absentSince ?? now;
-        _isRestored &= _absentSince is not null;
+        IsRestored &= _absentSince is not null;
 
         // If the database may have lost commits, as after a failover or a restore, only the owner still has them, so it gets longer to reconnect.
-        var absence = owner.GetBoolean(6) || _isRestored ? Silence : Absence;
-        return !isBusy && (owner.GetBoolean(3)
+        var absence = owner.GetBoolean(6) || IsRestored ? Silence : Absence;
+        return !isBusy && ((owner.GetBoolean(3) && !IsRestored)
             || (_absentSince is { } since && _time.GetElapsedTime(since, now) >= (HasStandby ? absence : TimeSpan.Zero))
             || _time.GetElapsedTime(_seenAt, now) >= Silence);
     }

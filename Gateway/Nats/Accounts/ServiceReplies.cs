@@ -26,6 +26,9 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
 
     private const int BatchTokens = 5;
 
+    /// <summary>Expired requests are looked for no more often, since there may be thousands of importers.</summary>
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(1);
+
     private readonly byte[] _prefix = Encoding.ASCII.GetBytes($"_R_.{server}.");
     private readonly byte[] _endOfMeasured = Encoding.ASCII.GetBytes($".{server}.T");
     private readonly Lock _gate = new();
@@ -33,6 +36,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
 
     /// <summary>The requests of each account that has any, oldest first.</summary>
     private readonly Dictionary<ServiceReplies, LinkedList<Awaited>> _byRequester = [];
+    private long _swept;
     private bool _isListening;
 
     /// <summary>The secret from which the names for this account's fast batches are derived.</summary>
@@ -115,11 +119,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
                 Remove(earlier);
             }
 
-            while (_byRequester.GetValueOrDefault(requester)?.First is { } oldest && HasExpired(oldest.Value))
-            {
-                Remove(oldest);
-            }
-
+            RemoveExpired();
             if (_bySubject.Count >= MaxCount)
             {
                 Remove(_byRequester.Values.MaxBy(static requests => requests.Count)!.First!);
@@ -235,6 +235,23 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
         if (own.Count == 0)
         {
             _byRequester.Remove(request.Value.Requester);
+        }
+    }
+
+    private void RemoveExpired()
+    {
+        if (time.GetElapsedTime(_swept) < SweepInterval)
+        {
+            return;
+        }
+
+        _swept = time.GetTimestamp();
+        foreach (var requests in _byRequester.Values)
+        {
+            while (requests.First is { } oldest && HasExpired(oldest.Value))
+            {
+                Remove(oldest);
+            }
         }
     }
 

@@ -61,6 +61,29 @@ public sealed class FailoverTests(ITestOutputHelper output)
 
     [Fact]
     [Trait("Stage", "long")]
+    public async Task Standby_that_takes_over_after_a_restore_does_not_reuse_the_lost_sequences()
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, database, "-ft_group", "pair"));
+        await using var standby = ServerProcess.Begin(Launch(directory, database, "-ft_group", "pair"));
+        await standby.WaitForLogAsync("Standby of group pair");
+        await PublishAsync(server, 1, 5);
+        await database.DumpAsync();
+        await PublishAsync(server, 6, 10);
+
+        var restore = database.RestoreSlowlyAsync();
+        await standby.WaitForLogAsync("missing or incomplete");
+        await server.KillAsync();
+        await restore;
+
+        await standby.WaitForLogAsync("Streaming Server is ready");
+        await PublishAsync(standby, 11, 11);
+        await RequireAsync(standby, Channel, [.. Numbers(5), (10_006, "11")]);
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
     public async Task Server_that_lives_through_it_writes_again_what_is_missing()
     {
         await using var database = await StartDatabaseAsync();

@@ -33,6 +33,26 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
         reload.Report(problems);
     }
 
+    /// <summary>Lets a deleted account be fetched again, after a push that a cache does not store.</summary>
+    public void Undo(string name)
+    {
+        lock (_gate)
+        {
+            if (_deletions.Find(name) is { } deletion)
+            {
+                _deletions.Undo(deletion, [name]);
+            }
+        }
+    }
+
+    public void ForgetDeletions()
+    {
+        lock (_gate)
+        {
+            _deletions = new();
+        }
+    }
+
     /// <summary>The deletion by which an account is gone from here; null for none.</summary>
     public AccountDeletion? FindDeletion(string name)
     {
@@ -142,13 +162,13 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
     public void Refresh() => reload.Apply(known => known.With([], Now));
 
     /// <summary>
-    /// The accounts go first: one that a crash leaves beside its deletion would count as pushed again. A cache keeps no deletion, since it passes over the push
+    /// The accounts go first: one that a crash leaves beside its deletion would count as pushed again. A cache writes no deletion, since it may miss the push
     /// that undoes one.
     /// </summary>
     private string? Delete(AccountDeletion deletion, IEnumerable<string> removed, IEnumerable<string> noted)
     {
         var problem = Remove([.. removed.Where(name => Accounts.Find(name) is not null)], Options.DeletesForGood || Options.IsCache);
-        if (problem is not null || Options.IsCache)
+        if (problem is not null)
         {
             return problem;
         }
@@ -156,7 +176,11 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
         try
         {
             _deletions.Note(deletion, noted);
-            AccountDirectory.Write(Options.Directory!, deletion, sync);
+            if (!Options.IsCache)
+            {
+                AccountDirectory.Write(Options.Directory!, deletion, sync);
+            }
+
             return null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -24,6 +24,10 @@ namespace Bayou.Gateway.SystemServices.Claims;
 internal sealed partial class ClaimsService : BackgroundService, IInternalSubscriber, IAccountSource
 {
     private const int MaxWaiting = 1024;
+
+    /// <summary>How often a cache asks for its accounts after a new route. An answer may come from a server that is behind too, or not at all.</summary>
+    private const int FetchRounds = 3;
+
     private const string Requests = "$SYS.REQ.CLAIMS.";
     private const string Lookups = "$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP";
 
@@ -64,6 +68,11 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
 
     /// <summary>When this server last compared its accounts with those of other servers.</summary>
     private long _compared;
+
+    private int _fetchesLeft;
+
+    /// <summary>Whether a deletion has come since the last upkeep.</summary>
+    private bool _hasNewDeletion;
 
     /// <summary>Whether other servers may have accounts that this server has not heard of.</summary>
     private volatile bool _isBehind;
@@ -206,9 +215,11 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
                 Update(request, tokens.Length switch { 6 => tokens[3], 5 => tokens[2], _ => null });
                 break;
             case "DELETE":
+                _hasNewDeletion = true;
                 Delete(request);
                 break;
             case "DELETED":
+                _hasNewDeletion = true;
                 CatchUp(request.Text.Split('\n'));
                 break;
             case "LOOKUP":
@@ -240,10 +251,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
                 _store.Remove(unused, isForGood: true);
             }
 
-            if (_isBehind)
-            {
-                FetchAgain();
-            }
+            RefreshCache();
         }
         else if (Options.Directory is not null && (_isBehind || _time.GetElapsedTime(_compared) >= Options.SyncInterval))
         {
@@ -251,11 +259,19 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
         }
     }
 
-    /// <summary>A cache that was away may have missed a revocation, and an account in use is never evicted.</summary>
-    private void FetchAgain()
+    /// <summary>
+    /// A cache that was away may have missed a revocation, and an account in use is never evicted. A deletion it needs only while the answer of a server that
+    /// has missed it may be on its way.
+    /// </summary>
+    private void RefreshCache()
     {
-        _isBehind = false;
-        foreach (var account in Accounts.All)
+        if (!_hasNewDeletion)
+        {
+            _store.ForgetDeletions();
+        }
+
+        (_fetchesLeft, _isBehind, _hasNewDeletion) = (_isBehind ? FetchRounds : Math.Max(0, _fetchesLeft - 1), false, false);
+        foreach (var account in _fetchesLeft > 0 ? Accounts.All : [])
         {
             _fetcher!.TryFetch(account.Name, out _);
         }
@@ -277,6 +293,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
         if (problem is null && Options.IsCache && Accounts.Find(account!.Name) is null)
         {
             message = "jwt update cache skipped";
+            _store.Undo(account.Name);
         }
         else
         {

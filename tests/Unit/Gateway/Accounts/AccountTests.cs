@@ -5,6 +5,7 @@ using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Unit.Gateway.Peers.Routes;
 using Bayou.Unit.Gateway.Routing;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Accounts;
@@ -139,6 +140,23 @@ public sealed class AccountTests : IDisposable
 
         Assert.Equal("MSG inbox 1 0\r\n\r\n", _west.Transport.Written);
         Assert.True(replies.IsAbandoned(first));
+    }
+
+    [Fact]
+    public void ExpiredRequestsOfQuietImporters_LeaveRoomForABusyOne()
+    {
+        var (time, export) = (new FakeTimeProvider(), new ExportOptions { Subject = "price", IsService = true });
+        var (replies, busy) = (new ServiceReplies(new SubjectRouter(), time, "s"), _accounts.GetOrAdd("WEST").Replies);
+        for (var count = 0; count < ServiceReplies.MaxCount; count++)
+        {
+            replies.Expect(_accounts.GetOrAdd($"QUIET{count % 1024}").Replies, "inbox"u8, export);
+        }
+
+        time.Advance(2 * export.Threshold);
+        _west.Subscribe("inbox");
+        var open = Enumerable.Range(0, 200).Select(_ => replies.Expect(busy, "inbox"u8, export)).ToList();
+
+        Assert.DoesNotContain(open, subject => replies.IsAbandoned(subject));
     }
 
     [Fact]

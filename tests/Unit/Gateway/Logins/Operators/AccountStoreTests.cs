@@ -35,6 +35,27 @@ public sealed class AccountStoreTests
         }
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void DeletedAccount_IsNotTakenFromAServerThatHasMissedThat(bool isCache)
+    {
+        using var signer = new TestOperator();
+        using var directory = new TemporaryDirectory();
+        var options = new OperatorOptions { Operators = [signer.Jwt], Directory = directory.File("accounts"), IsCache = isCache };
+        var settings = new ReloadableSettings(new GatewayOptions { Operator = options }, TimeProvider.System);
+        var store = new AccountStore(settings, new Reload(settings), TimeProvider.System);
+        var text = TestOperator.Sign(signer.Key, signer.Key.Public, new { accounts = new[] { signer.Account.Public }, version = 2 });
+        Assert.Null(AccountDeletion.Read(text, out var deletion));
+        Assert.Null(store.Accounts.Read(signer.SignAccount(), out var account));
+
+        Assert.Null(store.CatchUp(deletion!, undone: new HashSet<string>()) ?? store.Merge([account!]));
+        Assert.Empty(store.Accounts.All);
+
+        Assert.Null(store.CatchUp(deletion!, undone: new HashSet<string> { account!.Name }) ?? store.Merge([account]));
+        Assert.Single(store.Accounts.All);
+    }
+
     private sealed class Reload(ReloadableSettings settings) : IAccountReload
     {
         public void Apply(Func<OperatorAccounts, OperatorAccounts> change) => settings.Replace(settings.Now.With(change(settings.Now.Accounts!)));
