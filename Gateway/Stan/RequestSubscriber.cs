@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Stan;
 
-/// <summary>Passes requests of one kind to their handler, one at a time per client.</summary>
+/// <summary>Passes requests of one kind to their handler, one at a time per client. Pings wait for nothing.</summary>
 /// <param name="service">Says how long a request may take.</param>
 /// <param name="replies">Sends the answers.</param>
 /// <param name="handle">Answers a request.</param>
@@ -35,12 +35,14 @@ internal sealed class RequestSubscriber(
 
         // Captured here, on the read loop, so that the request waits for exactly the publishes that came before it.
         var publishesBefore = afterPublishes ? connection.Publishes.WhenPublishesCompletedAsync() : Task.CompletedTask;
-        if (!service.TryHold(message.Payload.Length) || !connection.TryEnqueueControl(() => HandleAsync(request, publishesBefore, subject)))
+        if (!service.TryHold(message.Payload.Length) || !(refusal is null ? connection.TryRunPing(RunAsync) : connection.TryEnqueueControl(RunAsync)))
         {
             StreamingLog.RequestDropped(logger, subject);
             Refuse(request, StanErrors.EnqueueTimedOut);
             request.Dispose();
         }
+
+        Task RunAsync() => HandleAsync(request, publishesBefore, subject);
     }
 
     public void OnReadCompleted(IPublisher publisher)

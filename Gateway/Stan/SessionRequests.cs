@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan.Wire;
 using Bayou.Grains.Interfaces;
@@ -18,6 +19,9 @@ internal sealed class SessionRequests(
 
     /// <summary>Below the shortest ping interval of a client, one second.</summary>
     private static readonly TimeSpan LongestLookup = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>The sessions whose grains are being told of a ping. In an outage that takes long, and further pings have nothing to add.</summary>
+    private readonly ConcurrentDictionary<ConnId, bool> _telling = new();
 
     public async Task ConnectAsync(StreamingRequest request)
     {
@@ -110,10 +114,22 @@ internal sealed class SessionRequests(
         var connId = sessions.Keys.Connection(ping.ConnID.Span);
         var isReplaced = !sessions.Knows(connId) && await IsReplacedAsync(connId);
         request.Answer(new PingResponse { Error = isReplaced ? StanErrors.ClientReplaced : string.Empty });
-        if (!isReplaced && serving.IsCompleted && await sessions.FindAsync(connId, request.GivenUp) is { } session)
+        if (isReplaced || !serving.IsCompleted || !_telling.TryAdd(connId, true))
         {
-            var cached = new SessionInfo(session.Client, session.Epoch, connId, HeartbeatInbox: "");
-            await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(session.Client.Value).PingAsync(cached), request.GivenUp);
+            return;
+        }
+
+        try
+        {
+            if (await sessions.FindAsync(connId, request.GivenUp) is { } session)
+            {
+                var cached = new SessionInfo(session.Client, session.Epoch, connId, HeartbeatInbox: "");
+                await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(session.Client.Value).PingAsync(cached), request.GivenUp);
+            }
+        }
+        finally
+        {
+            _telling.TryRemove(connId, out _);
         }
     }
 

@@ -13,6 +13,9 @@ internal sealed class StanConnection : IProtocolState
     /// <summary>Most requests that may be queued on one connection; stock clients send one at a time.</summary>
     private const int MaxWaitingRequests = 4 * 1024;
 
+    /// <summary>Most pings under way on one connection, which may carry many sessions. Further ones queue with the requests.</summary>
+    private const int MaxPings = 256;
+
     /// <summary>Most publishes that may wait for their sender's session to be looked up; more than stock clients leave unacknowledged.</summary>
     private const int MaxDeferred = 32 * 1024;
 
@@ -36,6 +39,7 @@ internal sealed class StanConnection : IProtocolState
     private AckCollector? _lastAcks;
     private Task _control = Task.CompletedTask;
     private int _waitingRequests;
+    private int _pings;
 
     /// <summary>Creates the state of a client with a connection of its own, or of a connection that many clients share.</summary>
     public StanConnection(StreamingConnection publishes, bool isShared = false)
@@ -65,7 +69,7 @@ internal sealed class StanConnection : IProtocolState
     /// <summary>Whether publishes are queued until their sender's session has been looked up. Later publishes queue behind them.</summary>
     public bool IsDeferring { get; private set; }
 
-    private bool IsIdle => !IsDeferring && Volatile.Read(ref _waitingRequests) == 0 && Publishes.IsIdle;
+    private bool IsIdle => !IsDeferring && Volatile.Read(ref _waitingRequests) == 0 && Volatile.Read(ref _pings) == 0 && Publishes.IsIdle;
 
     /// <summary>The state of a connection, made when it first speaks STAN. On its read loop only.</summary>
     public static StanConnection Of(IPublisher publisher)
@@ -165,6 +169,21 @@ internal sealed class StanConnection : IProtocolState
         }
     }
 
+    /// <summary>
+    /// Runs a ping beside the requests and the other pings, since those may wait for longer than a client waits for its pings; false if too many wait already.
+    /// </summary>
+    public bool TryRunPing(Func<Task> ping)
+    {
+        if (Interlocked.Increment(ref _pings) > MaxPings)
+        {
+            Interlocked.Decrement(ref _pings);
+            return TryEnqueueControl(ping);
+        }
+
+        _ = RunPingAsync(ping);
+        return true;
+    }
+
     /// <summary>The collector of the last ack, if that ack came on this subject; otherwise null. On the connection's read loop only.</summary>
     public AckCollector? LastAcksOn(ReadOnlySpan<byte> subject) => _lastAcks is { } last && subject.SequenceEqual(last.Subject) ? last : null;
 
@@ -242,6 +261,13 @@ internal sealed class StanConnection : IProtocolState
         {
             return _shared is null && _clients is null && _sessions.TryGetValue(client, out var epoch) ? epoch : null;
         }
+    }
+
+    private async Task RunPingAsync(Func<Task> ping)
+    {
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        await ping();
+        Interlocked.Decrement(ref _pings);
     }
 
     private async Task RunAfterAsync(Task previous, Func<Task> request)

@@ -107,6 +107,19 @@ public sealed class ConnectTests(StreamingServer server) : StreamingTests(server
         Assert.False(answer.IsNoResponders);
     }
 
+    /// <summary>Each of the connects waits half a second for the mute client that has its id, and they go one after the other.</summary>
+    [Fact]
+    public async Task W20_Ping_does_not_wait_for_the_requests_of_its_connection()
+    {
+        var (client, others) = (await NewClientAsync(), await ConnectAsync());
+        var mute = await Task.WhenAll(Enumerable.Range(0, 10).Select(_ => StanClient.ConnectAsync(others)));
+        Array.ForEach(mute, static one => one.IsMute = true);
+        List<Task> connects = [.. mute.Select(one => StanClient.TryConnectAsync(client.Nats, one.Id))];
+        await Task.WhenAny(connects);
+        Assert.Empty((await client.PingAsync()).Payload);
+        Assert.InRange(connects.Count(static connect => connect.IsCompleted), 1, 8);
+    }
+
     [Fact]
     public async Task W20_Ping_of_an_unknown_session_gets_the_text_and_garbage_gets_silence()
     {
