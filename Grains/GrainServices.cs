@@ -145,6 +145,7 @@ public static class GrainServices
         services.AddSingleton<OrphanSweep>();
         services.AddSingleton<WildcardChannels>();
         services.AddSingleton<WildcardDurables>();
+        services.AddSingleton<WildcardSubscribers>();
         services.AddPlacementDirector<LeaderPlacement, LeaderPlacementDirector>();
         services.AddPlacementDirector<NamedSiloPlacement, NamedSiloPlacementDirector>();
         services.AddSingleton<IGrainStorageSerializer, GrainStateSerializer>();

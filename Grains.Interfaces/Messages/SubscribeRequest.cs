@@ -68,4 +68,7 @@ public sealed record UnsubscribeRequest
 
     /// <summary>True forgets the position of a durable; false keeps it for a later resume.</summary>
     [Id(2)] public required bool Remove { get; init; }
+
+    /// <summary>The member's client was refused after all, so a durable that the member has created goes with it. Earlier releases keep that durable.</summary>
+    [Id(3)] public bool Undoes { get; init; }
 }

@@ -195,6 +195,11 @@ public sealed partial class ChannelAdministration(
 
     public Task<AdminResult> DeleteDurableAsync(string channel, DurableKey durable, bool force, bool dryRun) => DecideAsync(channel, async () =>
     {
+        if (Sessions.WildcardRow.HasWildcard(ChannelKey.Parse(channel).Name))
+        {
+            return await DeleteWildcardDurableAsync(channel, durable, dryRun);
+        }
+
         if (await host.Metadata.FindChannelAsync(channel) is not { } group)
         {
             return await NotFoundAsync(channel);

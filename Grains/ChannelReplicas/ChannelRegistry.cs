@@ -59,6 +59,9 @@ internal sealed class ChannelRegistry(
     /// <summary>Announces new channels, on this silo or elsewhere.</summary>
     public ChannelArrivals Arrivals { get; } = new();
 
+    /// <summary>Null until this silo can read the sessions.</summary>
+    public IWildcardSubscribers? Wildcards { get; set; }
+
     /// <summary>All channels, here or elsewhere, and where they are.</summary>
     public IEnumerable<KeyValuePair<ChannelName, ChannelPlacement>> Placements => _placements;
 
@@ -399,6 +402,11 @@ internal sealed class ChannelRegistry(
         channel.Replica.Settled = reports.Settle;
         channel.Led = onLed;
         channel.Trims.Full = notices.Full;
+        if (streaming.WildcardSubscriptions && channel.Policy.Retention == Retention.Acknowledged)
+        {
+            channel.Trims.Expected = new ExpectedSubscribers(channel, services, () => Wildcards);
+        }
+
         channel.Ending.Unused = notices.Unused;
         channel.Ending.Ended = reports.Delete;
         _byGroup[placement.Group] = channel;

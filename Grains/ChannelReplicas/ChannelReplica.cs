@@ -374,7 +374,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     TimeSpan? IReplicatedStateMachine.UntilDue() =>
         _machine.IsEnded || Hold.IsResting ? CallTimes.Of(_services.Time).JobPause
         : Sooner(
-            Sooner(Compaction.UntilDue, _tail!.UntilForgotten(NowNanoseconds)),
+            Sooner(Sooner(Compaction.UntilDue, Trims.UntilDue), _tail!.UntilForgotten(NowNanoseconds)),
             Sooner(Sooner(_tail.UntilExpiry(NowNanoseconds), Timers.UntilDue), Ending.UntilUnused));
 
     byte[] IReplicatedStateMachine.Save() => _machine.Save();

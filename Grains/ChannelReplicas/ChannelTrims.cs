@@ -25,6 +25,12 @@ internal sealed class ChannelTrims(ChannelReplica channel, ReplicaServices servi
     /// <summary>Called, on the worker of the silo that leads, when the channel drops messages for the first time.</summary>
     public Action<ChannelReplica, ChannelStateMachine> Full { get; set; } = static (_, _) => { };
 
+    /// <summary>Null unless the channel is a work queue that wildcard subscriptions can join.</summary>
+    public ExpectedSubscribers? Expected { get; set; }
+
+    /// <summary>When a sleeping leader has to wake up to see whether acknowledged messages may go by now; null for never.</summary>
+    public TimeSpan? UntilDue => Expected is { } expected && HoldsAcknowledged ? expected.UntilDue : null;
+
     /// <summary>
     /// Whether the channel holds messages that every subscription has acknowledged and that retention should remove. False for a mirror, whose subscriptions
     /// arrive only when mirroring ends.
@@ -116,7 +122,8 @@ internal sealed class ChannelTrims(ChannelReplica channel, ReplicaServices servi
             channel.Replica.Propose(excess, channel.MaySkipSync);
         }
 
-        if (HoldsAcknowledged && Volatile.Read(ref _newSubscriptions) == 0 && TakeBelow(FindFirstNeeded()) is { } acknowledged)
+        if (HoldsAcknowledged && Volatile.Read(ref _newSubscriptions) == 0 && Expected?.AllHaveCome() != false
+            && TakeBelow(FindFirstNeeded()) is { } acknowledged)
         {
             channel.Replica.Propose(acknowledged);
         }

@@ -4,6 +4,7 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Sessions;
 
 namespace Bayou.Grains.Leaders;
 
@@ -88,13 +89,17 @@ public sealed partial class ChannelGrain
     public Task<ChannelChange> DeleteDurableAsync(ulong group, DurableKey durable, bool withReceivers, bool dryRun) => OperateAsync(group, async channel =>
     {
         var (found, change) = await LookAsync(channel, holding => holding.IsMeantBy(durable), withReceivers);
+        var expected = await FindExpectedAsync(channel, durable);
+        change = change with { Durables = [.. change.Durables.Union(expected.Select(static row => row.Durable))] };
         if (change.Durables.Count != 1)
         {
-            return change with { Outcome = found.Count == 0 ? ChannelChangeOutcome.Gone : ChannelChangeOutcome.Ambiguous };
+            return change with { Outcome = change.Durables.Count == 0 ? ChannelChangeOutcome.Gone : ChannelChangeOutcome.Ambiguous };
         }
 
         if (!dryRun && change.Outcome == ChannelChangeOutcome.Done)
         {
+            // Or the channel would keep its messages for the durable's return.
+            await Task.WhenAll(expected.Select(row => row.ExcuseAsync(host.Metadata, channel.Group)));
             foreach (var record in found)
             {
                 await Subscriptions.RemoveAsync(record.Number);
@@ -150,6 +155,19 @@ public sealed partial class ChannelGrain
             AckWaitSeconds = durable.AckWaitSeconds,
         },
     };
+
+    /// <summary>The wildcard durables of a name that a work queue waits for, or would wait for if it had no subscription of theirs.</summary>
+    private async Task<List<WildcardRow>> FindExpectedAsync(ChannelReplica channel, DurableKey durable)
+    {
+        if (channel.Trims.Expected is null)
+        {
+            return [];
+        }
+
+        await host.Metadata.PassBarrierAsync();
+        var rows = await WildcardRow.ListAsync(host.Metadata);
+        return [.. rows.Where(row => row.IsMeantBy(durable) && row.Expects(channel.Group) && ChannelKey.Matches(row.Pattern, channel.Name.Value))];
+    }
 
     /// <summary>Finds the subscriptions that an action affects, and describes its outcome.</summary>
     private static Task<(List<Holding> Holdings, ChannelChange Change)> LookAsync(ChannelReplica channel, Func<Holding, bool> isMeant, bool withReceivers) =>

@@ -20,6 +20,8 @@ namespace Bayou.Grains.Leaders;
 public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, SiloDeliveries deliveries, StreamingOptions options, TimeProvider time)
     : Grain, IChannelGrain
 {
+    private readonly UndoneMembers _undone = new();
+
     /// <summary>The channel of the running request, unless that is a publish. Found for each request: the channel may end, and another take its name.</summary>
     private ChannelReplica? _channel;
 
@@ -30,7 +32,7 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
     /// <summary>A channel that has stopped is left out when a session ends, or its client could neither close nor connect again.</summary>
     private bool HasStopped => host.FindChannel(Name) is { Replica.IsGroupStopped: true };
 
-    private SubscriptionChanges Subscriptions => new(_channel!, deliveries, options.ReplaceDurable, time);
+    private SubscriptionChanges Subscriptions => new(_channel!, deliveries, options.ReplaceDurable, time, _undone);
 
     public async ValueTask<PublishResult> PublishAsync(BatchBytes batch)
     {

@@ -14,7 +14,8 @@ namespace Bayou.Grains.Leaders;
 /// Changes the subscriptions of a channel that this silo leads: reads the channel's state, proposes the change, and refreshes the deliveries. One call at a
 /// time for a channel, so that what was read still holds when the proposal is applied.
 /// </summary>
-internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries deliveries, bool replaceDurable, TimeProvider time)
+internal sealed class SubscriptionChanges(
+    ChannelReplica channel, SiloDeliveries deliveries, bool replaceDurable, TimeProvider time, UndoneMembers? undone = null)
 {
     /// <summary>Whether a queue group's durable name contains a colon, which separates the durable name from the group name where the two are joined.</summary>
     public static bool HasInvalidName(SubscribeRequest request) =>
@@ -56,6 +57,8 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
         }
 
         var number = found.Existing?.Number ?? found.NextNumber;
+
+        // The member that creates a subscription is known by its id: see UndoneMembers.
         var member = NewMember(request, found.Existing is null ? number + 1 : found.NextNumber);
         if (found.Existing is null)
         {
@@ -84,7 +87,9 @@ internal sealed class SubscriptionChanges(ChannelReplica channel, SiloDeliveries
             return Refusals.UnknownClient;
         }
 
-        await EndAsync(part, request.Remove);
+        var isNew = request.Undoes && await channel.QueryAsync(machine =>
+            machine.Find(part.Subscription) is { } subscription && (undone ?? new()).Undo(IdOf(part.Subscription), subscription, part.Member));
+        await EndAsync(part, request.Remove || isNew);
         return null;
     }
 

@@ -57,7 +57,7 @@ public sealed partial class ClientGrain
                 _untold.TryAdd(request.AckSecret, []);
                 try
                 {
-                    error = await BeginAsync(State.Wildcards[request.AckSecret]);
+                    error = await BeginAsync(State.Wildcards[request.AckSecret], IsLate);
                 }
                 catch (Exception)
                 {
@@ -65,12 +65,6 @@ public sealed partial class ClientGrain
                     _unsettled.TrySetResult();
                     throw;
                 }
-            }
-
-            if (error is null && IsLate())
-            {
-                await LeaveAsync(State.Wildcards[request.AckSecret], remove: false);
-                throw RequestDeadline.Expired();
             }
 
             return error is null
@@ -153,11 +147,6 @@ public sealed partial class ClientGrain
             return Refusals.TooManyChannels;
         }
 
-        if (begunAt is null && wildcard.DurableKey is { } durable && !await durables.TryBeginAsync(durable, matches.Newest.Value))
-        {
-            return Refusals.TooManySubscriptions;
-        }
-
         State.Wildcards.Add(wildcard.Request.AckSecret, wildcard with { BegunAt = begunAt ?? matches.Newest.Value });
         await SaveAsync(hasChanged: true);
         return null;
@@ -184,19 +173,39 @@ public sealed partial class ClientGrain
         return true;
     }
 
-    /// <summary>Subscribes on all existing channels that match, or on none if one of them refuses; null, or the error text for the client.</summary>
-    private async Task<string?> BeginAsync(WildcardSubscription wildcard)
+    /// <summary>
+    /// Subscribes on all existing channels that match, or on none if one of them refuses; null, or the error text for the client. Work queues do not count the
+    /// subscription until it is noted as begun, and a new durable gets its row only just before that, so that a refusal leaves nothing behind.
+    /// </summary>
+    private async Task<string?> BeginAsync(WildcardSubscription wildcard, Func<bool> isLate)
     {
         var joined = await JoinAsync(wildcard);
-        await NoteAsync(wildcard, joined);
-        if (joined.Refusals.Count == 0)
+        var error = joined.Refusals.Count == 0 ? null : joined.Refusals[0].Error;
+        var newDurable = IsWanted() && wildcard.DurableKey is { } durable && await durables.ResumeAsync(durable) is null ? durable : null;
+        if (newDurable is not null && !await durables.TryBeginAsync(newDurable, wildcard.BegunAt))
+        {
+            error = Refusals.TooManySubscriptions;
+        }
+
+        if (IsWanted())
+        {
+            await NoteAsync(wildcard, joined);
+        }
+
+        if (IsWanted())
         {
             return null;
         }
 
-        // A durable stays on the other channels, as if it had been closed there.
         await LeaveAsync(wildcard, remove: false);
-        return joined.Refusals[0].Error;
+        if (newDurable is not null)
+        {
+            await durables.EndAsync(newDurable);
+        }
+
+        return error ?? throw RequestDeadline.Expired();
+
+        bool IsWanted() => error is null && !isLate();
     }
 
     /// <summary>Subscribes on the matching channels that the subscription has not joined yet. Takes as long as the slowest channel.</summary>
@@ -253,10 +262,13 @@ public sealed partial class ClientGrain
         }
     }
 
-    /// <summary>Ends a subscription on every matching channel. Refusals from channels that it never joined are ignored.</summary>
+    /// <summary>
+    /// Ends a subscription on every matching channel. One that never began takes the durables with it that it has created. Refusals from channels that it never
+    /// joined are ignored.
+    /// </summary>
     private async Task LeaveChannelsAsync(WildcardSubscription wildcard, bool remove)
     {
-        var request = new UnsubscribeRequest { Client = Id, Inbox = wildcard.AckInbox.ToString(), Remove = remove };
+        var request = new UnsubscribeRequest { Client = Id, Inbox = wildcard.AckInbox.ToString(), Remove = remove, Undoes = wildcard.JoinedTo is null };
         await Task.WhenAll((await channels.ListJoinedAsync(wildcard.Pattern)).Select(channel => channels.UnsubscribeAsync(channel, request)));
     }
 

@@ -12,7 +12,7 @@ namespace Bayou.Grains.Sessions;
 /// </summary>
 public sealed partial class SessionRecovery(
     ReplicaHost host, SessionDirectory sessions, OrphanSweep orphans, IClusterMembershipService membership, IGrainFactory grains, TimeProvider time,
-    ILogger<SessionRecovery> logger)
+    WildcardSubscribers wildcards, ILogger<SessionRecovery> logger)
 {
     /// <summary>Grain calls under way at a time.</summary>
     private const int Parallelism = 64;
@@ -52,6 +52,7 @@ public sealed partial class SessionRecovery(
     /// <summary>Resumes the sessions of lost silos, until cancelled. The silo that leads the metadata does this for the whole cluster.</summary>
     public async Task WatchAsync(CancellationToken cancellation)
     {
+        wildcards.Start();
         orphans.RunAsync(cancellation).Ignore();
         var dead = new HashSet<SiloAddress>();
         try

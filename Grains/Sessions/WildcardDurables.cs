@@ -10,14 +10,16 @@ namespace Bayou.Grains.Sessions;
 /// <summary>
 /// Keeps what the channels cannot remember of a durable wildcard subscription: when it began. Channels created since then belong to it from their first message
 /// on, even those created while the durable was offline. Each durable is a row of the metadata: <c>u64 newest group then, i64 day of the last use</c>, little
-/// endian.
+/// endian. The groups of the channels on which an operator has deleted it follow, as <c>u64</c>; releases that do not know them pass over them.
 /// </summary>
 public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory sessions, TimeProvider time, ILogger<WildcardDurables> logger)
 {
     /// <summary>Maximum number of wildcard durables. They outlive their clients, and their rows are scanned one by one.</summary>
     private const int MaxCount = 10_000;
 
-    private const string RowPrefix = "wildcard/";
+    internal const string RowPrefix = "wildcard/";
+
+    internal const int HeadBytes = 2 * sizeof(ulong);
 
     private long Today => DayOf(time.GetUtcNow());
 
@@ -43,7 +45,8 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
         var begunAt = BinaryPrimitives.ReadUInt64LittleEndian(row.Value.Span);
         if (UsedOn(row) != Today)
         {
-            await host.Metadata.PutRowAsync(RowPrefix + durable, row.Version, ValueOf(begunAt, Today));
+            byte[] value = [.. ValueOf(begunAt, Today), .. row.Value.Span[Math.Min(row.Value.Length, HeadBytes)..]];
+            await host.Metadata.PutRowAsync(RowPrefix + durable, row.Version, value);
         }
 
         return begunAt;
@@ -100,14 +103,14 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
 
     private static byte[] ValueOf(ulong begunAt, long day)
     {
-        var value = new byte[2 * sizeof(ulong)];
+        var value = new byte[HeadBytes];
         BinaryPrimitives.WriteUInt64LittleEndian(value, begunAt);
         BinaryPrimitives.WriteInt64LittleEndian(value.AsSpan(sizeof(ulong)), day);
         return value;
     }
 
     private static long UsedOn(MetadataRow row) =>
-        row.Value.Length < 2 * sizeof(ulong) ? 0 : BinaryPrimitives.ReadInt64LittleEndian(row.Value.Span[sizeof(ulong)..]);
+        row.Value.Length < HeadBytes ? 0 : BinaryPrimitives.ReadInt64LittleEndian(row.Value.Span[sizeof(ulong)..]);
 
     [LoggerMessage(2113, LogLevel.Warning,
         "Limit of {Max} wildcard durables exceeded: {Durable}, offline for the longest time, will miss the beginning of new channels")]

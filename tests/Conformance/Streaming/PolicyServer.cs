@@ -11,7 +11,7 @@ public sealed class PolicyServer : StreamingServer
     protected override string Configuration =>
         """
         jetstream: enabled
-        streaming { store_limits { max_channels: 0 } }
+        streaming { store_limits { max_channels: 0, channels { "work.*.full": { max_subs: 1 } } } }
         bayou {
           duplicate_clients: replace
           wildcard_subscriptions: true
@@ -21,6 +21,7 @@ public sealed class PolicyServer : StreamingServer
             "single.*": { single_active: true }
             "keyed.*": { order_by: "json:id" }
             "work.*": { retention: acknowledged }
+            "work.*.*": { retention: acknowledged }
             "once.*": { deduplication_window: "2m" }
             "late.*": { delivery_delay: "1500ms" }
             "forever.*": { redelivery_waits: [ "1440h" ] }

@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Sessions;
@@ -23,6 +24,19 @@ public sealed class WildcardSubscriptionTests
         Assert.NotEqual(KeyOf("one", "", "d"), KeyOf("two", "", "d"));
         Assert.Equal(KeyOf("one", "g", "d"), KeyOf("two", "g", "d"));
         Assert.Equal(4, new[] { KeyOf("one", "", "d"), KeyOf("one", "g", "d"), KeyOf("one", "", "d:g"), KeyOf("one", "d", "g") }.Distinct().Count());
+    }
+
+    [Theory]
+    [InlineData("me", "orders.*", "", "a/*/b:c")]
+    [InlineData("EAST/me", "EAST/>", "", "d")]
+    [InlineData("me", "*", "g:h/i", "d/e")]
+    [InlineData("EAST/me", "EAST/orders.*", "g", "d")]
+    public void Row_TellsPatternAndDurableByItsKey(string client, string pattern, string group, string durable)
+    {
+        var request = Request() with { Client = new ClientId(client), QueueGroup = group, DurableName = durable };
+        var row = WildcardRow.Parse(WildcardDurables.RowPrefix + (Wildcard with { Pattern = pattern, Request = request }).DurableKey, default)!;
+        Assert.Equal(pattern, row.Pattern);
+        Assert.Equal(group.Length == 0 ? new DurableKey(durable, client, QueueGroup: null) : new DurableKey(durable, ClientId: null, group), row.Durable);
     }
 
     private static string? KeyOf(string client, string group, string durable) =>

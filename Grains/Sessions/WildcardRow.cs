@@ -1,0 +1,85 @@
+using System.Buffers.Binary;
+using Bayou.Grains.Interfaces.Administration;
+using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Metadata;
+using Bayou.Records;
+
+namespace Bayou.Grains.Sessions;
+
+/// <summary>A row of <see cref="WildcardDurables"/>, as channels and operators see it.</summary>
+/// <param name="Key">The row's key.</param>
+/// <param name="Row">Its version and value.</param>
+/// <param name="Pattern">The subscription's pattern, with the account.</param>
+/// <param name="Durable">The durable that the subscription has on each of its channels.</param>
+internal sealed record WildcardRow(string Key, MetadataRow Row, string Pattern, DurableKey Durable)
+{
+    private IEnumerable<ulong> Excused => Enumerable.Range(0, Row.Value.Length / sizeof(ulong)).Skip(WildcardDurables.HeadBytes / sizeof(ulong)).Select(Word);
+
+    /// <summary>All rows, as of everything applied so far on this silo.</summary>
+    public static async Task<IEnumerable<WildcardRow>> ListAsync(MetadataReplica metadata) =>
+        (await metadata.ListRowsAsync(WildcardDurables.RowPrefix)).Select(static row => Parse(row.Key, row.Value)).OfType<WildcardRow>();
+
+    /// <summary>
+    /// Takes a <see cref="WildcardSubscription.DurableKey"/> apart; null if it is none. Client and pattern each begin with the account, and a durable's name
+    /// may have slashes, so the pattern is found by its wildcard.
+    /// </summary>
+    public static WildcardRow? Parse(string key, MetadataRow row)
+    {
+        var parts = key[WildcardDurables.RowPrefix.Length..].Split('/');
+        var at = Array.FindIndex(parts, HasWildcard);
+        if (at < 1)
+        {
+            return null;
+        }
+
+        var (ownerEnd, name) = (parts[0].Length == 0 ? 1 : (at + 1) / 2, string.Join('/', parts[(at + 1)..]));
+        var durable = parts[0].Length == 0 && name.Split(':', 2) is [var shared, var group]
+            ? new DurableKey(shared, ClientId: null, group)
+            : new DurableKey(name, string.Join('/', parts[..ownerEnd]), QueueGroup: null);
+        return new WildcardRow(key, row, string.Join('/', parts[ownerEnd..(at + 1)]), durable);
+    }
+
+    public static bool HasWildcard(string name) => Array.Exists(name.Split('.'), static token => token is "*" or ">");
+
+    /// <summary>Whether a matching channel has to keep its messages until the durable has joined it.</summary>
+    public bool Expects(GroupId channel) => Word(0) < channel.Value && !Excused.Contains(channel.Value);
+
+    /// <summary>Whether an operator means this durable, who may leave out whose it is.</summary>
+    public bool IsMeantBy(DurableKey wanted) => Durable.DurableName == wanted.DurableName
+        && (wanted.ClientId is null || wanted.ClientId == Durable.ClientId) && (wanted.QueueGroup is null || wanted.QueueGroup == Durable.QueueGroup);
+
+    /// <summary>Lets one channel go on without the durable. Channels that were deleted since an earlier call are dropped from the row.</summary>
+    public async Task ExcuseAsync(MetadataReplica metadata, GroupId channel)
+    {
+        for (var current = this; current is not null; current = await current.ReadAgainAsync(metadata))
+        {
+            var earlier = current.Excused;
+            var groups = await metadata.QueryAsync(machine => earlier.Where(group => !machine.IsDeleted(new GroupId(group))).ToList());
+            groups.Add(channel.Value);
+            var value = new byte[WildcardDurables.HeadBytes + (groups.Count * sizeof(ulong))];
+            current.Row.Value[..Math.Min(current.Row.Value.Length, WildcardDurables.HeadBytes)].CopyTo(value);
+            for (var i = 0; i < groups.Count; i++)
+            {
+                BinaryPrimitives.WriteUInt64LittleEndian(value.AsSpan(WildcardDurables.HeadBytes + (i * sizeof(ulong))), groups[i]);
+            }
+
+            if (!(await metadata.PutRowAsync(Key, current.Row.Version, value)).IsConflict)
+            {
+                return;
+            }
+        }
+    }
+
+    public async Task RemoveAsync(MetadataReplica metadata)
+    {
+        var current = this;
+        while (current is not null && (await metadata.RemoveRowAsync(Key, current.Row.Version)).IsConflict)
+        {
+            current = await ReadAgainAsync(metadata);
+        }
+    }
+
+    private async Task<WildcardRow?> ReadAgainAsync(MetadataReplica metadata) => await metadata.ReadRowAsync(Key) is { } row ? this with { Row = row } : null;
+
+    private ulong Word(int number) => BinaryPrimitives.ReadUInt64LittleEndian(Row.Value.Span[(number * sizeof(ulong))..]);
+}
