@@ -50,4 +50,7 @@ public sealed class ChannelSubscription<T> : IAsyncEnumerable<ChannelMessage<T>>
 
     /// <summary>Ends the subscription. The server keeps the position of a durable; messages that are not acknowledged will come again.</summary>
     public async ValueTask DisposeAsync() => await _session.CloseAsync(_inbox);
+
+    /// <summary>Takes no more messages. Unlike after a close, acks still count, and the server keeps the messages for which they make room.</summary>
+    internal ValueTask StopReceivingAsync() => _inbox.EndAsync(reason: null);
 }

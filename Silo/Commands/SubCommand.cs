@@ -103,22 +103,33 @@ internal sealed class SubCommand
             await _console.Errors.WriteLineAsync($"There is no channel {PayloadText.Escape(channel)} yet: it begins now.");
         }
 
-        await using var subscription = await channels.SubscribeAsync<byte[]>(channel, new SubscriptionOptions
+        var left = parse.GetValue(_count);
+        var options = new SubscriptionOptions
         {
             DurableName = durable,
             QueueGroup = queue,
             StartAt = parse.GetValue(_fromStart) ? StartPosition.First : StartPosition.NewOnly,
-        }, cancellationToken: cancellation);
+        };
+
+        // A message that is fetched and never shown counts as a failed delivery. Each ack draws another one, so any wider window would end with some.
+        if (left > 0 && (durable ?? queue) is not null)
+        {
+            options = options with { MaxInFlight = 1 };
+        }
+
+        await using var subscription = await channels.SubscribeAsync<byte[]>(channel, options, cancellationToken: cancellation);
         await ListenAsync(channel);
-        var left = parse.GetValue(_count);
         await foreach (var message in subscription.WithCancellation(cancellation))
         {
             await _console.Output.WriteLineAsync(Describe(message));
-            await message.AckAsync(cancellation);
             if (--left == 0)
             {
+                await subscription.StopReceivingAsync();
+                await message.AckAsync(cancellation);
                 break;
             }
+
+            await message.AckAsync(cancellation);
         }
 
         return AdminExitCode.Done;

@@ -70,6 +70,21 @@ public sealed class MessagingCommandTests(MessagingServer server) : IClassFixtur
     }
 
     [Fact]
+    public async Task Durable_with_a_count_uses_up_no_delivery_of_a_message_that_it_does_not_show()
+    {
+        var channel = "once." + UniqueName.Next("orders");
+        foreach (var order in (string[])["one", "two", "three", "four"])
+        {
+            await RunAsync("pub", "--channel", channel, order);
+        }
+
+        string[] command = ["sub", "--channel", channel, "--durable", "d", "--client", UniqueName.Next("c"), "--from-start", "--count"];
+        Assert.EndsWith("] two", (await RunAsync([.. command, "2"])).Split('\n')[1], StringComparison.Ordinal);
+        await RunAsync("pub", "--channel", channel, "five");
+        Assert.EndsWith("] three", (await RunAsync([.. command, "1"])).Split('\n')[0], StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Channel_that_does_not_exist_is_said_and_not_made()
     {
         var channel = UniqueName.Next("ordres");

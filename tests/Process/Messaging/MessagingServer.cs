@@ -20,7 +20,11 @@ public sealed class MessagingServer : IAsyncLifetime
     /// <summary>Starts the server with a longer timeout for the login: a client on a busy machine is slow.</summary>
     public async ValueTask InitializeAsync()
     {
-        await System.IO.File.WriteAllTextAsync(File, "authorization { user: ada, password: 'p@ss#w/o:rd', timeout: 60 }\njetstream: true\n");
+        await System.IO.File.WriteAllTextAsync(File, """
+            authorization { user: ada, password: 'p@ss#w/o:rd', timeout: 60 }
+            jetstream: true
+            bayou { channels { "once.*": { max_deliveries: 1 } } }
+            """);
         _server = await ServerProcess.StartAsync(new ServerLaunch { Directory = _directory.File("data"), Flags = ["-c", File] });
     }
 
