@@ -475,7 +475,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         Keep(sequence, new Sent
         {
             Deliveries = wait.IsSent ? 1 + failed : Math.Max(1, failed),
-            DueAt = now + (isAckWait ? WaitAfter(1 + failed) : TicksLeft(wait, unixMilliseconds)),
+
+            // A delay that was taken over from nats-server looks like an ack wait, and may be much longer than one.
+            DueAt = now + Math.Max(isAckWait ? WaitAfter(1 + failed) : 0, TicksLeft(wait, unixMilliseconds)),
             IsCounted = !wait.IsSent,
             IsWaitLogged = true,
             NeedsRoom = isQueued,

@@ -131,6 +131,28 @@ public sealed class LastingProgressTests
         Assert.Single(fixture.Inboxes.GivenUp);
     }
 
+    /// <summary>The files of nats-server show a delay only as an ack wait that begins late, so its message comes over as one that a worker has.</summary>
+    [Fact]
+    public async Task DelayOfARedelivery_OutlastsATakeover()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync("s.a");
+        var hour = (long)(60 * Minute).TotalMilliseconds;
+        var wait = new RedeliveryWait { DueAt = fixture.Time.GetUtcNow().ToUnixTimeMilliseconds() + hour, Length = hour, IsSent = true };
+        var taken = new SubscriptionRecord
+        {
+            LastSent = 1,
+            Deliveries = 2,
+            Pending = { new Range { First = 1, Last = 1 } },
+            Failed = { new FailedMessage { Sequence = 1, Deliveries = 1, Wait = wait } },
+        };
+
+        var consumer = await fixture.CreateAsync(Plain with { StartProgress = taken.ToByteArray() });
+
+        Assert.Equal(2UL, await CountAfterAsync(fixture, consumer, 59 * Minute));
+        Assert.Equal(3UL, await CountAfterAsync(fixture, consumer, 2 * Minute));
+    }
+
     /// <summary>A new leader queues what its predecessor sent last, and only then reads the worker's answer.</summary>
     [Fact]
     public void MessageThatIsDue_CanStillBePutOff()
