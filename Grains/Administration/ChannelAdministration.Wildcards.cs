@@ -1,6 +1,6 @@
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Sessions;
+using Bayou.Grains.Metadata;
 
 namespace Bayou.Grains.Administration;
 

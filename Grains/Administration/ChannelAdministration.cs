@@ -195,7 +195,7 @@ public sealed partial class ChannelAdministration(
 
     public Task<AdminResult> DeleteDurableAsync(string channel, DurableKey durable, bool force, bool dryRun) => DecideAsync(channel, async () =>
     {
-        if (Sessions.WildcardRow.HasWildcard(ChannelKey.Parse(channel).Name))
+        if (WildcardRow.HasWildcard(ChannelKey.Parse(channel).Name))
         {
             return await DeleteWildcardDurableAsync(channel, durable, dryRun);
         }

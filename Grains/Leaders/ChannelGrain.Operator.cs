@@ -4,7 +4,7 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
-using Bayou.Grains.Sessions;
+using Bayou.Grains.Metadata;
 
 namespace Bayou.Grains.Leaders;
 

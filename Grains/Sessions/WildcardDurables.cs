@@ -17,9 +17,9 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
     /// <summary>Maximum number of wildcard durables. They outlive their clients, and their rows are scanned one by one.</summary>
     private const int MaxCount = 10_000;
 
-    internal const string RowPrefix = "wildcard/";
+    private const string RowPrefix = WildcardRow.Prefix;
 
-    internal const int HeadBytes = 2 * sizeof(ulong);
+    private const int HeadBytes = WildcardRow.HeadBytes;
 
     private long Today => DayOf(time.GetUtcNow());
 

@@ -1,5 +1,6 @@
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Bayou.Records;
 using Microsoft.Extensions.Logging;

@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Sessions;
 using Bayou.Records;
 using Xunit;
@@ -34,7 +35,7 @@ public sealed class WildcardSubscriptionTests
     public void Row_TellsPatternAndDurableByItsKey(string client, string pattern, string group, string durable)
     {
         var request = Request() with { Client = new ClientId(client), QueueGroup = group, DurableName = durable };
-        var row = WildcardRow.Parse(WildcardDurables.RowPrefix + (Wildcard with { Pattern = pattern, Request = request }).DurableKey, default)!;
+        var row = WildcardRow.Parse(WildcardRow.Prefix + (Wildcard with { Pattern = pattern, Request = request }).DurableKey, default)!;
         Assert.Equal(pattern, row.Pattern);
         Assert.Equal(group.Length == 0 ? new DurableKey(durable, client, QueueGroup: null) : new DurableKey(durable, ClientId: null, group), row.Durable);
     }

@@ -1,31 +1,34 @@
 using System.Buffers.Binary;
 using Bayou.Grains.Interfaces.Administration;
-using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Metadata;
 using Bayou.Records;
 
-namespace Bayou.Grains.Sessions;
+namespace Bayou.Grains.Metadata;
 
-/// <summary>A row of <see cref="WildcardDurables"/>, as channels and operators see it.</summary>
+/// <summary>A row of <c>WildcardDurables</c>, as channels and operators see it.</summary>
 /// <param name="Key">The row's key.</param>
 /// <param name="Row">Its version and value.</param>
 /// <param name="Pattern">The subscription's pattern, with the account.</param>
 /// <param name="Durable">The durable that the subscription has on each of its channels.</param>
 internal sealed record WildcardRow(string Key, MetadataRow Row, string Pattern, DurableKey Durable)
 {
-    private IEnumerable<ulong> Excused => Enumerable.Range(0, Row.Value.Length / sizeof(ulong)).Skip(WildcardDurables.HeadBytes / sizeof(ulong)).Select(Word);
+    public const string Prefix = "wildcard/";
+
+    /// <summary>The bytes of a value before its list of groups.</summary>
+    public const int HeadBytes = 2 * sizeof(ulong);
+
+    private IEnumerable<ulong> Excused => Enumerable.Range(0, Row.Value.Length / sizeof(ulong)).Skip(HeadBytes / sizeof(ulong)).Select(Word);
 
     /// <summary>All rows, as of everything applied so far on this silo.</summary>
     public static async Task<IEnumerable<WildcardRow>> ListAsync(MetadataReplica metadata) =>
-        (await metadata.ListRowsAsync(WildcardDurables.RowPrefix)).Select(static row => Parse(row.Key, row.Value)).OfType<WildcardRow>();
+        (await metadata.ListRowsAsync(Prefix)).Select(static row => Parse(row.Key, row.Value)).OfType<WildcardRow>();
 
     /// <summary>
-    /// Takes a <see cref="WildcardSubscription.DurableKey"/> apart; null if it is none. Client and pattern each begin with the account, and a durable's name
+    /// Takes a <c>WildcardSubscription.DurableKey</c> apart; null if it is none. Client and pattern each begin with the account, and a durable's name
     /// may have slashes, so the pattern is found by its wildcard.
     /// </summary>
     public static WildcardRow? Parse(string key, MetadataRow row)
     {
-        var parts = key[WildcardDurables.RowPrefix.Length..].Split('/');
+        var parts = key[Prefix.Length..].Split('/');
         var at = Array.FindIndex(parts, HasWildcard);
         if (at < 1)
         {
@@ -56,11 +59,11 @@ internal sealed record WildcardRow(string Key, MetadataRow Row, string Pattern, 
             var earlier = current.Excused;
             var groups = await metadata.QueryAsync(machine => earlier.Where(group => !machine.IsDeleted(new GroupId(group))).ToList());
             groups.Add(channel.Value);
-            var value = new byte[WildcardDurables.HeadBytes + (groups.Count * sizeof(ulong))];
-            current.Row.Value[..Math.Min(current.Row.Value.Length, WildcardDurables.HeadBytes)].CopyTo(value);
+            var value = new byte[HeadBytes + (groups.Count * sizeof(ulong))];
+            current.Row.Value[..Math.Min(current.Row.Value.Length, HeadBytes)].CopyTo(value);
             for (var i = 0; i < groups.Count; i++)
             {
-                BinaryPrimitives.WriteUInt64LittleEndian(value.AsSpan(WildcardDurables.HeadBytes + (i * sizeof(ulong))), groups[i]);
+                BinaryPrimitives.WriteUInt64LittleEndian(value.AsSpan(HeadBytes + (i * sizeof(ulong))), groups[i]);
             }
 
             if (!(await metadata.PutRowAsync(Key, current.Row.Version, value)).IsConflict)
