@@ -146,12 +146,13 @@ internal abstract class UpstreamFeed(ChannelReplica channel, StreamSettings stre
     {
         var (known, common) = (_marks.Origin, Math.Min(after, answer.Last));
 
-        // A copy that has got nothing from a lost origin still has to obey its start option.
-        var isAnother = known != default && known != found && (known.Created != found.Created || found.Created == 0) && !(isNew && known == OriginGroups.Lost);
+        // A copy that has got nothing from a lost origin still has to obey its start option. If that origin is back from a backup, the times tell what is new.
+        var isBack = known == OriginGroups.Lost && (isNew || (answer.IsRestored && _lastTimestamp > 0));
+        var isAnother = known != default && known != found && (known.Created != found.Created || found.Created == 0) && !isBack;
         if (!isAnother && (isNew || common == after))
         {
             // An origin from the same backup may still have jobs that are copied. They go, as they would have.
-            var passed = (answer.IsRestored || known.Group == OriginGroups.Restored) && !isNew ? Math.Min(_marks.PassedTo, after) : after;
+            var passed = (answer.IsRestored || known.Group == OriginGroups.Restored) && !isNew && !isBack ? Math.Min(_marks.PassedTo, after) : after;
             await MarkAsync(_marks with { Origin = found, PassedTo = passed });
             return true;
         }

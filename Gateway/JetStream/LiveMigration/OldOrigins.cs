@@ -12,6 +12,9 @@ internal sealed class OldOrigins(string account, RemoteApi api, Func<OldStream, 
     /// <summary>nats-server accepts no larger message.</summary>
     private const long MaxMessageBytes = 64 << 20;
 
+    /// <summary>How far the clock of an origin's leader may be ahead of that of the copy's.</summary>
+    private const long MaxSkewNanoseconds = 1_000_000_000;
+
     /// <summary>Within this time nats-server offers a refused message again.</summary>
     private static readonly TimeSpan RetryTime = TimeSpan.FromSeconds(3);
 
@@ -39,14 +42,15 @@ internal sealed class OldOrigins(string account, RemoteApi api, Func<OldStream, 
             }
             else if (all.GetValueOrDefault(source.Name) is { } origin)
             {
-                if (origin.RemovesAcknowledged && await FindFloorAsync(stream, source, origin, end) is { } floor)
+                var floor = origin.RemovesAcknowledged || source.Consumer.Length > 0 ? await FindFloorAsync(stream, source, origin, end) : null;
+                if (origin.RemovesAcknowledged && floor is { } passed)
                 {
-                    marks.Add(new OriginMark(source.Name, key, new StreamIncarnation(OriginGroups.Restored, origin.Created), floor));
+                    marks.Add(new OriginMark(source.Name, key, new StreamIncarnation(OriginGroups.Restored, origin.Created), passed));
                 }
 
                 if (config.Mirror is null && origin.State.Last >= Math.Max(1, source.StartSequence) && origin.State.LastTimestamp >= source.StartTime)
                 {
-                    var position = info is null ? 0 : FindPosition(info, config, source, origin);
+                    var position = info is null ? 0 : FindPosition(info, config, source, origin, floor);
                     positions.AddRange(position > 0 ? [new SourceOffset(key, position)] : []);
                     unplaced.AddRange(position == 0 && stream.State.Messages < stream.State.Last ? [source.Name] : []);
                 }
@@ -62,9 +66,10 @@ internal sealed class OldOrigins(string account, RemoteApi api, Func<OldStream, 
 
     /// <summary>
     /// The position that the old server reports or, if a source has caught up, the end of its origin; 0 if it is not known. The lag leaves out a message that
-    /// was refused, and those behind it, so it only counts for a stream that would have taken any.
+    /// was refused, and those behind it, so it only counts for a stream that would have taken any. Nor does it grow while a consumer is paused. So where there
+    /// is a <paramref name="floor"/>, the guess ends at it: the origin removes what lies between the two.
     /// </summary>
-    private static ulong FindPosition(RemoteStream info, StreamConfig config, StreamSource source, OldStream origin)
+    private static ulong FindPosition(RemoteStream info, StreamConfig config, StreamSource source, OldStream origin, ulong? floor)
     {
         var namesakes = info.Sources.Where(one => one.Name == source.Name && one.External is null).ToList();
         if (namesakes.Where(one => AreSame(FiltersOf(one), source.Filters)).Min(static one => (ulong?)one.Sequence) is > 0 and ulong reported)
@@ -72,10 +77,12 @@ internal sealed class OldOrigins(string account, RemoteApi api, Func<OldStream, 
             return reported <= origin.State.Last ? reported : 0;
         }
 
-        var mayBeTooLarge = config.MaxMessageBytes > 0 && origin.State.LastTimestamp > UnixTime.ToNanoseconds(info.State.LastTime);
+        // Without a filter, a newer message in the origin shows any refusal, also one for the limit of the account.
+        var lead = origin.State.LastTimestamp - Math.Max(0, UnixTime.ToNanoseconds(info.State.LastTime));
+        var mayBeRefused = (lead > 0 && (config.MaxMessageBytes > 0 || config.Sealed)) || (lead > MaxSkewNanoseconds && AreSame(source.Filters, []));
         return namesakes.Count > 0 && namesakes.TrueForAll(static one => one is { Lag: 0, Active: >= 0, Error: null })
-            && !mayBeTooLarge && !MayBeFull(config, info.State.Messages, info.State.Bytes)
-                ? origin.State.Last
+            && !mayBeRefused && !MayBeFull(config, info.State.Messages, info.State.Bytes)
+                ? Math.Min(origin.State.Last, floor ?? ulong.MaxValue)
                 : 0;
     }
 

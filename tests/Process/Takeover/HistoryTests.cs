@@ -1,3 +1,4 @@
+using Bayou.ProcessTests.Backups;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -280,6 +281,29 @@ public sealed class HistoryTests
 
         Task ExpectAsync(NatsConnection client, int count) =>
             Task.WhenAll(copies.Select(copy => Eventually.HoldsAsync(async () => (await client.StateOfAsync(copy)).Number("messages") == count)));
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Source_copies_nothing_again_of_an_origin_that_is_restored_after_the_takeover()
+    {
+        using var site = new Site();
+        await using var nats = await site.StartNatsServerAsync();
+        await using var client = await NatsConnection.ConnectAsync(site.Port);
+        await client.CreateStreamAsync("S", "");
+        await client.StoreAsync("S.a", "old");
+        var saved = await new Inventory(client, "").SaveStreamsAsync();
+        await client.CreateStreamAsync("ALL", ""","sources":[{"name":"S"}]""");
+        await Eventually.HoldsAsync(async () => (await client.StateOfAsync("ALL")).Number("messages") == 1);
+        await client.AskJetStreamAsync("STREAM.DELETE.S");
+        await nats.InterruptAsync();
+
+        await using var bayou = await site.StartBayouAsync();
+        await using var later = await NatsConnection.ConnectAsync(site.Port);
+        await new Inventory(later, "").RestoreStreamsAsync(saved, copies: []);
+        await later.StoreAsync("S.b", "new");
+        await Eventually.HoldsAsync(async () => (await later.StateOfAsync("ALL")).Number("messages") > 1);
+        Assert.Equal("S.b", (await later.AskJetStreamAsync("STREAM.MSG.GET.ALL", """{"seq":2}""")).GetProperty("message").GetProperty("subject").GetString());
     }
 
     /// <summary>Observes both accounts of <see cref="Accounts"/>.</summary>

@@ -33,6 +33,7 @@ public sealed class OldOriginsTests
     [InlineData(Source, ""","seq":5""", 0)]
     [InlineData(Source, ""","seq":2,"filter_subject":"other","lag":1""", 0)]
     [InlineData(Source + ""","max_msg_size":10""", "", 0)]
+    [InlineData(Refusing + ""","sealed":true""", "", 0)]
     [InlineData(Refusing + ""","max_msgs":3""", "", 0)]
     [InlineData(Refusing + ""","max_msgs":3""", ""","seq":3""", 3)]
     [InlineData(Refusing + ""","max_bytes":1000""", "", 0)]
@@ -42,6 +43,25 @@ public sealed class OldOriginsTests
     {
         _server.Progress = progress;
         Assert.Equal(position == 0 ? [] : [new SourceOffset("IN > >", (ulong)position)], (await ReadAsync(settings, Origin)).Sources);
+    }
+
+    /// <summary>The old server shows no lag, as when the account is full.</summary>
+    [Theory]
+    [InlineData(Source, 0)]
+    [InlineData(""" "sources":[{"name":"IN","filter_subject":"a"}] """, 1)]
+    public async Task OriginWithANewerMessage_IsAhead_UnlessAFilterMayHaveSkippedIt(string settings, int positionCount) => Assert.Equal(
+        positionCount, (await ReadAsync(settings, Origin with { State = new OldState(4, 1, 4, LastTimestamp: 5_000_000_000) })).Sources.Length);
+
+    /// <summary>The consumer was paused behind message 2, so the old server shows no lag.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Position_IsNeverBehindAMessageThatTheConsumerHasNotSent(bool removesAcknowledged)
+    {
+        _consumers.Add(RemoteApi.Read<RemoteConsumer>(
+            JsonElement.Parse("""{"name":"c","config":{"deliver_policy":"all"},"delivered":{"stream_seq":2},"ack_floor":{"stream_seq":2}}""")));
+        var handover = await ReadAsync(""" "sources":[{"name":"IN","consumer":{"name":"c"}}] """, Origin with { RemovesAcknowledged = removesAcknowledged });
+        Assert.Equal(2UL, Assert.Single(handover.Sources).Sequence);
     }
 
     [Theory]
