@@ -237,8 +237,15 @@ public sealed class MetadataStateMachine
     internal bool AreTooManyExcluded(StreamSettings stream)
     {
         var placement = Channels.GetValueOrDefault(StreamChannels.ChannelOf(stream));
-        var byIsBarred = _silos.Active.Where(silo => _silos.Suits(silo, stream.Tags)).ToLookup(silo => IsExcluded(silo) && placement?.IsKeptOn(silo) != true);
-        return stream.Replicas > (placement?.Wanted ?? 0) && byIsBarred.Contains(true) && byIsBarred[false].Count() < stream.Replicas;
+        return stream.Replicas > (placement?.Wanted ?? 0) && LacksSilos(stream)
+            && _silos.Active.Any(silo => _silos.Suits(silo, stream.Tags) && IsBarred(silo, placement));
+    }
+
+    /// <summary>Whether fewer silos have a stream's tags and may hold it than it wants replicas.</summary>
+    internal bool LacksSilos(StreamSettings stream)
+    {
+        var placement = Channels.GetValueOrDefault(StreamChannels.ChannelOf(stream));
+        return _silos.Active.Count(silo => _silos.Suits(silo, stream.Tags) && !IsBarred(silo, placement)) < stream.Replicas;
     }
 
     /// <summary>Whether a stream exists, and has these tags and this number of replicas already.</summary>
@@ -280,6 +287,8 @@ public sealed class MetadataStateMachine
     }
 
     internal byte[] Save() => Save(withRows: true);
+
+    private bool IsBarred(SiloNumber silo, ChannelPlacement? placement) => IsExcluded(silo) && placement?.IsKeptOn(silo) != true;
 
     private byte[] Save(bool withRows)
     {

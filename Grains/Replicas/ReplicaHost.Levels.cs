@@ -249,8 +249,7 @@ public sealed partial class ReplicaHost
         }
 
         // Placing the stream anew would drop its replicas on servers that have lost its tags, with nothing in their place. 0 leaves them as they are.
-        if (stream.Tags is { } tags
-            && await Metadata.QueryAsync(machine => machine.IsPlacedAs(stream) && machine.Silos.FindUnmetTags(tags, stream.Replicas) is not null))
+        if (stream.Tags is not null && await Metadata.QueryAsync(machine => machine.IsPlacedAs(stream) && machine.LacksSilos(stream)))
         {
             stream = stream with { Replicas = 0 };
         }

@@ -193,6 +193,22 @@ public sealed class RemovalPlacementTests
             (await cluster.RemoveAsync("s1", at: "s0", dryRun: true)).Moves.Any(static move => move is { Channel: not null, To: "s2" }));
     }
 
+    [Fact]
+    public async Task Edit_DropsNoReplica_ForAnExcludedServerThatHasTheTags()
+    {
+        string[] tagged = ["s0", "s1"];
+        await using var cluster = await MemoryCluster.StartAsync(
+            3, tagsOf: name => name == "s2" ? ["ssd", "!jetstream"] : Volatile.Read(ref tagged).Contains(name) ? ["ssd"] : []);
+        var (server, streams, stream) = (cluster.Named("s0"), cluster.StreamsAt("s0"), ClusterOperator.Settings("S", replicas: 2) with { Tags = ["ssd"] });
+        await MemoryCluster.InsistAsync(async () => (await streams.CreateAsync(stream)).Stream is not null);
+        var replicas = server.PlacementOf("S")!.Replicas;
+
+        Volatile.Write(ref tagged, ["s0"]);
+        await MemoryCluster.InsistAsync(async () => (await streams.UpdateAsync(stream with { MaxMessages = 5 })).Outcome == StreamOutcome.Done);
+
+        Assert.Equal(replicas, server.PlacementOf("S")!.Replicas);
+    }
+
     private static async Task<MemoryCluster> StartAsync(int size, string zoneTag, Func<string, string> zoneOf)
     {
         var cluster = await MemoryCluster.StartAsync(size, tagsOf: name => [zoneOf(name)], zoneTag: zoneTag);
