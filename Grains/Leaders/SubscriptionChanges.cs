@@ -58,8 +58,9 @@ internal sealed class SubscriptionChanges(
 
         var number = found.Existing?.Number ?? found.NextNumber;
 
-        // The member that creates a subscription is known by its id: see UndoneMembers.
-        var member = NewMember(request, found.Existing is null ? number + 1 : found.NextNumber);
+        // The member that creates a subscription is known by its id: see UndoneMembers. No other may get that id, which is still free if the durable came
+        // without a member, by an import, a restore or a live migration.
+        var member = NewMember(request, found.Existing is null ? number + 1 : Math.Max(found.NextNumber, number + 2));
         if (found.Existing is null)
         {
             var after = request.StartPosition == StartPosition.LastReceived ? await StepOverWithheldAsync(found.StartAfter) : found.StartAfter;

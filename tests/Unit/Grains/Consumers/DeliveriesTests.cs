@@ -13,6 +13,7 @@ using Bayou.Storage.Disk;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
+using SubscriptionRecord = Bayou.Grains.Channels.Log.SubscriptionRecord;
 
 namespace Bayou.Unit.Grains.Consumers;
 
@@ -84,6 +85,29 @@ public sealed class DeliveriesTests : IAsyncDisposable
             _time.Advance(TimeSpan.FromMilliseconds(10));
             await Task.Delay(5, Cancellation);
         }
+    }
+
+    /// <summary>An import, a restore and a live migration create durables without a member.</summary>
+    [Fact]
+    public async Task DurableThatCameWithoutAMember_KeepsItsPosition_WhenItsFirstMemberIsUndone()
+    {
+        var (channel, _) = await BeginAsync();
+        var (client, number) = (new ClientId("client"), await channel.QueryAsync(static machine => machine.NextNumber));
+        await channel.ProposeSubscriptionAsync(new SubscriptionRecord { Number = number, DurableName = "d", ClientId = client.Value, LastSent = 2 });
+        var changes = new SubscriptionChanges(channel, _deliveries, replaceDurable: false, _time);
+        await changes.SubscribeAsync(new SubscribeRequest
+        {
+            Client = client,
+            Session = new SessionEpoch(1),
+            Inbox = "returned",
+            DurableName = "d",
+            MaxInFlight = 10,
+            AckWait = TimeSpan.FromSeconds(30),
+            StartPosition = StartPosition.NewOnly,
+            AckSecret = Secret + 1,
+        });
+        Assert.Null(await changes.UnsubscribeAsync(new UnsubscribeRequest { Client = client, Inbox = "returned", Remove = false, Undoes = true }));
+        Assert.Equal(2UL, await channel.QueryAsync(machine => machine.Find(number)?.LastSent));
     }
 
     public async ValueTask DisposeAsync()
