@@ -5,7 +5,6 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
-using Bayou.Grains.Streams;
 using Bayou.Import;
 using Bayou.Records;
 using Bayou.Records.Encryption;

@@ -6,7 +6,6 @@ using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Shared.Headers;
-using Bayou.Grains.Streams;
 using Bayou.Import;
 using Bayou.Import.Blocks;
 using Bayou.Records;
