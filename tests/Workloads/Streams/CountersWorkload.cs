@@ -12,6 +12,9 @@ namespace Bayou.Workloads.Streams;
 /// </summary>
 public sealed class CountersWorkload(World world) : Workload(world)
 {
+    /// <summary>An increment may have 4,096 digits, so each of three clients makes about this many at most, however long the storm is.</summary>
+    private const int MostPerClient = 1000;
+
     /// <summary>Last tokens of the subjects. The last one counts down.</summary>
     private static readonly string[] Keys = ["a", "b", "down"];
 
@@ -59,7 +62,7 @@ public sealed class CountersWorkload(World world) : Workload(world)
     private async Task CountAsync()
     {
         var client = _counters[0].Stream.Connect("counter");
-        while (await PauseAsync(0.4))
+        while (await PauseAsync(Math.Max(0.4, World.Storm.TotalSeconds / World.Slowness / MostPerClient)))
         {
             var (stream, counted) = Random.Pick(_counters);
             await IncrementAsync(client, stream, counted);
