@@ -11,7 +11,7 @@ using Xunit;
 namespace Bayou.Unit.Gateway.JetStream;
 
 /// <summary>The stream ALL of an old server has three messages. It copies the work queue IN, which has four.</summary>
-public sealed class OldOriginsTests
+public sealed class OldOriginsTests : IAsyncDisposable
 {
     private const string Source = """ "sources":[{"name":"IN"}] """;
     private const string Refusing = Source + ""","discard":"new" """;
@@ -107,6 +107,8 @@ public sealed class OldOriginsTests
         var handover = await ReadAsync(Source, Origin with { Created = created, FirstTimestamp = firstTimestamp });
         Assert.Equal((isLost, isLost), (handover.Marks.Any(static mark => mark.Origin == OriginGroups.Lost), handover.Sources is []));
     }
+
+    public ValueTask DisposeAsync() => _server.DisposeAsync();
 
     private async Task<StreamHandover> ReadAsync(string settings, OldStream origin)
     {
