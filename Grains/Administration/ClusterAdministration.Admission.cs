@@ -20,7 +20,7 @@ public sealed partial class ClusterAdministration
             return needsLevel ? Change.None("") : change;
         });
 
-        // The removal goes on while the level is raised, so the plan is made anew. Without the level its moves run to their end.
+        // The removal goes on while the level is raised, so the plan is made again. Without the level its moves run to their end.
         return !needsLevel ? result : await DecideAsync(async (_, _) =>
         {
             var mayCancel = await host.RequireLevelAsync(FormatLevels.Zones) is null;

@@ -25,7 +25,7 @@ internal sealed class ExpectedSubscribers(ChannelReplica channel, ReplicaService
     /// <summary>The channel's next number at the last question. The answer says nothing about later subscriptions.</summary>
     private ulong _askedBelow;
 
-    /// <summary>The same for the last answer by which nobody was missing; 0 before that.</summary>
+    /// <summary>The same for the last answer by which no subscriber was missing; 0 before that.</summary>
     private ulong _confirmedBelow;
     private long _nextAsk;
     private long? _waitingSince;

@@ -248,7 +248,7 @@ public sealed partial class ReplicaHost
                 : MetadataResult.Refused(obstacle);
         }
 
-        // Placing the stream anew would drop its replicas on servers that have lost its tags, with nothing in their place. 0 leaves them as they are.
+        // Placing the stream again would drop its replicas on servers that have lost its tags, with nothing in their place. 0 leaves them as they are.
         if (stream.Tags is not null && await Metadata.QueryAsync(machine => machine.IsPlacedAs(stream) && machine.LacksSilos(stream)))
         {
             stream = stream with { Replicas = 0 };

@@ -66,6 +66,7 @@ public sealed partial class ConstantTimeTests
             Session.SaveDelay StreamSnapshots.Pause StreamTimers.RetryPause SuperCluster.Interval Sweeper.PurgeTime TimerTurns.ExpiryGrace
             PublishAdmission.RefusalMemory ReplicaReader.SetAsideMemory TimerTurns.LongestSleep Troubles.UsualBackupAge UpstreamFeed.AheadMargin
             PassedPulls.RoutinePause PassedPulls.Tick Sweeper.Interval
+            ExpectedSubscribers.LongestPause ExpectedSubscribers.Patience WildcardSubscribers.LongestRest WildcardSubscribers.ShortestRest
             """,
     };
 

@@ -8,7 +8,7 @@ internal static class AccountDirectory
 {
     private const string Extension = ".jwt";
 
-    /// <summary>Of the files with signed deletions, which nats-server passes over.</summary>
+    /// <summary>Marks the files with signed deletions, which nats-server passes over.</summary>
     private const string DeletionExtension = ".deletion";
 
     /// <summary>Lists the files of all accounts; none if the directory does not exist yet.</summary>

@@ -39,7 +39,8 @@ internal sealed class AccountDeletions
     public AccountDeletion? Find(string name) => _undone.Contains(name) ? null : _last.GetValueOrDefault(name);
 
     /// <summary>The accounts of a deletion for which neither it nor a later one is known.</summary>
-    public List<string> FindNews(AccountDeletion deletion) => [.. deletion.Names.Where(name => !(_last.GetValueOrDefault(name)?.IssuedAt >= deletion.IssuedAt))];
+    public List<string> FindNews(AccountDeletion deletion) =>
+        [.. deletion.Names.Where(name => !(_last.GetValueOrDefault(name)?.IssuedAt >= deletion.IssuedAt))];
 
     public bool IsUndone(string name) => _undone.Contains(name);
 
