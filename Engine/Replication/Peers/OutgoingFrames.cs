@@ -55,6 +55,7 @@ internal sealed class OutgoingFrames(PeerDirectory peers, PeerLiveness liveness,
     {
         if (!_frames.TryGetValue(target, out var lanes))
         {
+            ForgetGone();
             _frames[target] = lanes = [new FrameBuilder(), new FrameBuilder(), new FrameBuilder()];
         }
 
@@ -65,6 +66,18 @@ internal sealed class OutgoingFrames(PeerDirectory peers, PeerLiveness liveness,
         }
 
         return frame;
+    }
+
+    /// <summary>Each replaced server has a new number, and the buffers of the former one may have grown to megabytes.</summary>
+    private void ForgetGone()
+    {
+        for (var i = _frames.Count - 1; i >= 0; i--)
+        {
+            if (peers.Current.IsGone(_frames.GetKeyAtIndex(i)))
+            {
+                _frames.RemoveAt(i);
+            }
+        }
     }
 
     private void Flush(SiloNumber target, PeerLane lane, FrameBuilder frame)
