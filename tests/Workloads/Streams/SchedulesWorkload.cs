@@ -63,7 +63,7 @@ public sealed class SchedulesWorkload(World world) : Workload(world)
             var headers = plan.Due is { } due ? [("Nats-Schedule", $"@at {due.UtcDateTime:O}")] : Random.Pick<Headers>(
                 [("Nats-Schedule", $"@every {seconds}s")], [("Nats-Schedule", $"*/{seconds} * * * * *"), ("Nats-Schedule-Time-Zone", "UTC")]);
             headers.Add("Nats-Schedule-Target", plan.Target);
-            headers.AddRange(Random.Chance(0.2) ? [("Nats-Schedule-TTL", Random.Pick("never", "2h"))] : []);
+            headers.AddRange(Random.Chance(0.2) ? [("Nats-Schedule-TTL", Random.Pick("never", "9h"))] : []);
             headers.AddRange(repeats && Random.Chance(0.3) ? [("Nats-Schedule-Rollup", "sub")] : []);
             headers.AddRange(plan.IsSampling ? [("Nats-Schedule-Source", Sampled)] : []);
             plan.Message.Note(client.Name, $"gives it {headers}");
