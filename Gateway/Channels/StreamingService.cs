@@ -108,6 +108,19 @@ public sealed class StreamingService : IDisposable
         }
     }
 
+    /// <summary>Passes the acks on a subject to another server of the cluster until <see cref="Begin"/>.</summary>
+    public void RelayAcks(SubjectRouter router, string subject, SubjectPredicate? predicate = null)
+    {
+        lock (_gate)
+        {
+            // With another scope the server that serves has these acks already.
+            if (!Serving.IsCompleted && _scope == InterestScope.ThisServer && router.RelayAcks(subject, predicate) is { } relay)
+            {
+                Track(new Listener(router, relay, IsOffered: false, IsRelay: true));
+            }
+        }
+    }
+
     /// <summary>Ends all subscriptions in an account that was deleted.</summary>
     public void Leave(SubjectRouter router)
     {
@@ -128,6 +141,7 @@ public sealed class StreamingService : IDisposable
             _lateTimer.Dispose();
             _isLate = false;
             Follow();
+            Listeners.FindAll(static listener => listener.IsRelay).ForEach(static listener => listener.End());
             _serving.SetResult();
         }
     }
@@ -226,7 +240,7 @@ public sealed class StreamingService : IDisposable
         }
     }
 
-    private readonly record struct Listener(SubjectRouter Router, InternalSubscription Subscription, bool IsOffered)
+    private readonly record struct Listener(SubjectRouter Router, InternalSubscription Subscription, bool IsOffered, bool IsRelay = false)
     {
         public void End() => Router.Unsubscribe(Subscription);
     }

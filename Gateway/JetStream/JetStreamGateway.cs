@@ -147,6 +147,9 @@ public sealed class JetStreamGateway : IDisposable
         _stopping.Cancel();
     }
 
+    /// <summary>Passes the acks of this server's clients to another server of the cluster, until this one serves.</summary>
+    public void RelayAcks() => _accounts.Serve(account => _service.RelayAcks(account.Router, "$JS.ACK.>"), account => _service.Leave(account.Router));
+
     /// <summary>Tells clients that JetStream is not available, until it is. For a server that may wait long for its cluster.</summary>
     /// <param name="hasCluster">
     /// Whether the cluster has formed. If so, its other servers may be serving already, so requests wait for this server to start.

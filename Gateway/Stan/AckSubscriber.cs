@@ -19,6 +19,8 @@ internal sealed class AckSubscriber(AckCollectors collectors, ILogger logger, St
 
     private readonly bool _isTraced = logger.IsEnabled(LogLevel.Trace);
 
+    public bool TakesRelayedAcks => true;
+
     public void OnMessage(in PublishedMessage message)
     {
         if (message.Publisher is not { } publisher)

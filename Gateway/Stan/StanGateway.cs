@@ -297,6 +297,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         // Interest in acks without a prefix is announced to foreign servers one inbox at a time, if such inboxes are still given out.
         var scope = _acks is null ? InterestScope.Expected : InterestScope.Local;
         _service.Keep("_INBOX.*", new AckSubscriber(_ackCollectors, _logger, account.Keys), AckInbox.Matches, scope, account.Router);
+        _service.RelayAcks(account.Router, "_INBOX.*", AckInbox.Matches);
+        _service.RelayAcks(account.Router, _clusterAcks.Subject);
 
         // Pings are answered even without the cluster, unless the session is known to have ended: an error would end the client for good, and so would too many
         // unanswered pings.

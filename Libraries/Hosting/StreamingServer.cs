@@ -1,4 +1,5 @@
 using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan;
 using Bayou.Grains.Gateways;
@@ -31,7 +32,8 @@ internal sealed class StreamingServer(
     ILoggerFactory loggers,
     PartitionGuard? partition = null,
     IResponderLease? turn = null,
-    JetStreamGateway? jetStream = null) : IHostedLifecycleService, IDisposable
+    JetStreamGateway? jetStream = null,
+    RouteMesh? mesh = null) : IHostedLifecycleService, IDisposable
 {
     /// <summary>Category of log lines of the streaming server as a whole; its lines begin with <c>STREAM:</c>.</summary>
     public const string LogCategory = "Bayou.Streaming";
@@ -51,6 +53,11 @@ internal sealed class StreamingServer(
         if (options.ServesStreaming)
         {
             gateway.Accept();
+        }
+
+        if (options.Peers is not null)
+        {
+            jetStream?.RelayAcks();
         }
 
         if (options.Peers is { ByRoutes: true })
@@ -117,6 +124,11 @@ internal sealed class StreamingServer(
         _following = FollowAsync(_stopping.Token);
         gateway.Serve();
         jetStream?.Serve();
+        if (options.Peers is not null)
+        {
+            mesh?.TakeRelayedAcks();
+        }
+
         partition?.Watch();
         replicas.AcceptLeaders();
         if (jetStream is not null)

@@ -479,6 +479,8 @@ internal sealed partial class JetStreamApi
         /// <summary>The consumer of the last ack, until a read ends. Acks come in rows for one consumer, which then need no lookup.</summary>
         private volatile Target? _last;
 
+        public bool TakesRelayedAcks => true;
+
         public void OnMessage(in PublishedMessage message)
         {
             if (message.MayBeRequest)

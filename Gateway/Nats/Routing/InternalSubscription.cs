@@ -14,10 +14,11 @@ public sealed class InternalSubscription : Subscription
         Scope = scope;
     }
 
-    internal InternalSubscription(byte[] subject, IForwarder forwarder, InterestScope scope)
+    internal InternalSubscription(byte[] subject, IForwarder forwarder, InterestScope scope, SubjectPredicate? predicate = null)
         : base(subject, queueGroup: null)
     {
         Forwarder = forwarder;
+        Predicate = predicate;
         Scope = scope;
     }
 
@@ -78,6 +79,9 @@ public interface IInternalSubscriber
 
     /// <summary>Whether it never answers, like a stream that records the requests and replies of others. Default false.</summary>
     bool IsSilent => false;
+
+    /// <summary>Whether it also takes the acks that a server which has not joined passes on for its clients. Default false.</summary>
+    bool TakesRelayedAcks => false;
 
     /// <summary>Takes one message. Its spans are valid only during the call.</summary>
     void OnMessage(in PublishedMessage message);

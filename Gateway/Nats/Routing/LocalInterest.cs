@@ -68,6 +68,15 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
     /// <summary>Counts one more or one less of the subjects that <see cref="SubjectRouter.OfferToLeaves"/> announces.</summary>
     public void OfferToLeaves(byte[] account, byte[] subject, int delta) => Change(account, new Interest(subject, QueueGroup: null), LeafServices, delta);
 
+    /// <summary>The oldest route that <see cref="Peer.TakesRelayedAcks"/>; null if there is none.</summary>
+    public Peer? FindAckTaker()
+    {
+        lock (_gate)
+        {
+            return _routes.Find(static route => route.TakesRelayedAcks);
+        }
+    }
+
     /// <summary>Announces all current interest to a peer, and from now on every change.</summary>
     public void Join(Peer peer)
     {
@@ -288,7 +297,7 @@ internal sealed class LocalInterest(bool hasLeaves = false, ReplyWays? ways = nu
                 : RouteWriter.InterestLine(account, subject, label ?? queueGroup, Math.Min(weight, 1));
         }
 
-        return peer.Rules?.Publish.Allow(subject) is false ? null
+        return peer.Rules?.Publish.Allow(subject) is false || queueGroup.AsSpan().SequenceEqual(AckRelay.Group) ? null
             : label is null ? RouteWriter.InterestLine(account, subject, queueGroup, weight)
             : RouteWriter.InterestLine(label, account, subject, queueGroup, weight);
     }

@@ -35,6 +35,19 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
     /// <param name="source">The server, and the queue groups of which a member is to be chosen here.</param>
     public void Dispatch(in PublishedMessage message, PeerSource source) => Dispatch<PeerSource, Untraced>(message, source);
 
+    /// <summary>Takes an ack from another server's <see cref="AckRelay"/>. Other subscriptions have got it by their interest.</summary>
+    public void DispatchRelayedAck(in PublishedMessage message)
+    {
+        var tally = new Tally();
+        foreach (var subscription in Match(message.Subject).Internals)
+        {
+            if (subscription.Subscriber is { TakesRelayedAcks: true })
+            {
+                Deliver(subscription, message, ref tally);
+            }
+        }
+    }
+
     /// <summary>Appends a control line to a connection, to be flushed with the rest.</summary>
     public void Append(Connection connection, ReadOnlySpan<byte> line)
     {

@@ -79,6 +79,9 @@ public abstract class Peer : Connection
     /// <summary>Whether this is a route to a server with the same streams that lacks <see cref="LocalInterest.OffersLongAcks"/>.</summary>
     internal virtual bool NeedsShortAcks => false;
 
+    /// <summary>Whether this is a route to a server with the same streams that takes what an <see cref="AckRelay"/> sends.</summary>
+    internal virtual bool TakesRelayedAcks => false;
+
     /// <summary>For a route whose server is part of a super-cluster: its id in the ways of replies. Null for other peers.</summary>
     internal byte[]? ServerHash { get; private protected set; }
 

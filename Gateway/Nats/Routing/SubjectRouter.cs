@@ -160,6 +160,19 @@ public sealed class SubjectRouter
     public InternalSubscription Alias(string subject, int prefixBytes, InterestScope scope = InterestScope.OwnClients) =>
         Subscribe(Encoding.UTF8.GetBytes(subject), new SubjectAlias(prefixBytes), scope);
 
+    /// <summary>Subscribes an <see cref="AckRelay"/> to a subject of acks. Null on a server that has no other servers to pass them to.</summary>
+    public InternalSubscription? RelayAcks(string subject, SubjectPredicate? predicate)
+    {
+        if (_interest is null || HasUplink)
+        {
+            return null;
+        }
+
+        var subscription = new InternalSubscription(Encoding.UTF8.GetBytes(subject), new AckRelay(_interest), InterestScope.Local, predicate);
+        Add(subscription);
+        return subscription;
+    }
+
     /// <summary>Sets the account's mappings; null for none. Leaves hear of their subjects, which are mapped here. One thread at a time.</summary>
     internal void Map(SubjectMappings? mappings)
     {

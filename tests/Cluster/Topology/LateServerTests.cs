@@ -4,6 +4,9 @@ using Bayou.ClusterTests.Chaos;
 using Bayou.ClusterTests.Hosting;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
+using Bayou.TestKit.Stan;
+using Bayou.TestKit.Stan.Wire;
+using Google.Protobuf;
 using Xunit;
 
 namespace Bayou.ClusterTests.Topology;
@@ -57,6 +60,7 @@ public sealed class LateServerTests
         b.Begin();
         await Task.WhenAll(b.Process.WaitForLogAsync(Waiting), b.Process.WaitForLogAsync("Server is ready"));
         await AssertUnhealthyAsync(b);
+        await AssertAcksCountAsync(connection, b);
 
         await b.KillAsync();
         Directory.Delete(b.DataDirectory, recursive: true);
@@ -94,6 +98,28 @@ public sealed class LateServerTests
 
         using var kubernetes = new HttpClient { DefaultRequestHeaders = { { "User-Agent", "kube-probe/1.31" } } };
         await kubernetes.GetStringAsync(new Uri(alone.Process.Monitoring, "healthz"), TestContext.Current.CancellationToken);
+    }
+
+    /// <summary>Each receiver may have one message open, so its second shows that the ack through the waiting server has counted.</summary>
+    private static async Task AssertAcksCountAsync(NatsConnection joined, ClusterNode waiting)
+    {
+        await using var connection = await ServerCluster.ConnectAsync(waiting);
+        var pushed = connection.Subscribe("pushed");
+        using var stream = await StreamApi.AskAsync(
+            joined, "STREAM.CREATE.ON_A", new { name = "ON_A", placement = new { tags = (string[])["a"] } });
+        var config = new { deliver_subject = "pushed", ack_policy = "explicit", max_ack_pending = 1, ack_wait = TimeSpan.FromHours(1).Ticks * 100 };
+        using var consumer = await StreamApi.AskAsync(joined, "CONSUMER.CREATE.ON_A", new { stream_name = "ON_A", config });
+        await joined.RequestAsync("ON_A", "1"u8.ToArray());
+        await joined.RequestAsync("ON_A", "2"u8.ToArray());
+        Assert.False((await connection.RequestAsync((await pushed.NextAsync()).ReplyTo, "+ACK"u8.ToArray())).IsNoResponders);
+        Assert.Equal("2", (await pushed.NextAsync()).Text);
+        using var deleted = await StreamApi.AskAsync(joined, "STREAM.DELETE.ON_A", request: null);
+
+        var client = await StanClient.ConnectAsync(joined);
+        var subscription = await client.SubscribeAsync("orders", static request => (request.MaxInFlight, request.AckWaitInSecs) = (1, 3600));
+        await client.PublishAsync("orders", 1, 2);
+        connection.Publish(subscription.AckInbox, new Ack { Subject = "orders", Sequence = (await subscription.NextAsync()).Sequence }.ToByteArray());
+        Assert.Equal(2UL, (await subscription.NextAsync()).Sequence);
     }
 
     private static async Task AssertUnhealthyAsync(ClusterNode node) => Assert.Equal(

@@ -101,6 +101,10 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
         {
             Route.Dispatcher.DispatchAnswer(message, Route, way);
         }
+        else if (command.QueueGroups.SequenceEqual(AckRelay.Group) && !Route.IsForeign)
+        {
+            Route.Dispatcher.DispatchRelayedAck(message);
+        }
         else if (command.Headers.IsEmpty || !RelayedMessages.TryTrace(Route, message, source, session.Services))
         {
             Route.Dispatcher.Dispatch(message, source);

@@ -72,6 +72,8 @@ public sealed class RouteConnection : Peer
 
     internal override bool NeedsShortAcks => !IsForeign && Remote is { OffersLongAcks: false };
 
+    internal override bool TakesRelayedAcks => !IsForeign && Remote is { TakesRelayedAcks: true };
+
     internal RoutePeer Identity => new(Remote?.ServerId ?? "", Remote?.ServerName ?? "", RemoteEndPoint?.Address)
     {
         RoutePort = FindRoutePort(),

@@ -124,6 +124,10 @@ internal sealed record RouteInfo
     [JsonPropertyName("bayou_channel_rights"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool ChecksChannels { get; init; }
 
+    /// <summary>Whether the server has joined its cluster, and takes what an <see cref="Routing.AckRelay"/> sends.</summary>
+    [JsonPropertyName("bayou_takes_acks"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool TakesRelayedAcks { get; init; }
+
     /// <summary>Part that only Bayou servers understand; null for any other server. See <see cref="IRouteInfoExtension"/>.</summary>
     [JsonPropertyName("bayou")]
     public JsonElement? Bayou { get; init; }

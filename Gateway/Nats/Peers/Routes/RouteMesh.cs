@@ -46,6 +46,7 @@ public sealed partial class RouteMesh : IClusterName
     private volatile ClusterOptions _options;
     private volatile TlsHandshake? _tls;
     private bool _isLameDuck;
+    private volatile bool _takesRelayedAcks;
     private bool _namesItself;
     private bool _hasWarnedOfRegions;
 
@@ -286,6 +287,13 @@ public sealed partial class RouteMesh : IClusterName
                 route.Send((route.IsBayou ? Describe(route, IssueTicket(route)) : Describe()).ToLine());
             }
         }
+    }
+
+    /// <summary>Tells the servers that have not joined the cluster that this one has, and takes the acks of their clients.</summary>
+    public void TakeRelayedAcks()
+    {
+        _takesRelayedAcks = true;
+        Announce();
     }
 
     /// <summary>
@@ -595,8 +603,8 @@ public sealed partial class RouteMesh : IClusterName
         route.IsServed = ServesForeignServers && route.IsForeign;
         route.DiscoverPrefix = route.IsBayou ? _discoverPrefix : null;
 
-        // The hubs of this server may have changed since its greeting.
-        if (route.IsBayou && IssueTicket(route) is var ticket && (ticket is not null || _proofKey is not null || _interest.HasLeaves))
+        // This server may have joined, or its hubs may have changed, since its greeting.
+        if (route.IsBayou && IssueTicket(route) is var ticket && (ticket is not null || _proofKey is not null || _interest.HasLeaves || _takesRelayedAcks))
         {
             route.Send(Describe(route, ticket).ToLine());
         }
@@ -790,6 +798,7 @@ public sealed partial class RouteMesh : IClusterName
         Hubs = Hubs,
         OffersLongAcks = _interest.OffersLongAcks,
         ChecksChannels = true,
+        TakesRelayedAcks = _takesRelayedAcks,
         Bayou = DescribeBayou(loggedIn, ticket),
     };
 
