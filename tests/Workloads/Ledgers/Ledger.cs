@@ -67,7 +67,7 @@ public sealed class Ledger
             return;
         }
 
-        _world.Story.Tell("ledger", $"FINDS {symptom}");
+        _world.Story.Tell("ledger", $"FINDS {symptom}: {details}");
         _findings.Add(new Finding(symptom, message is null ? details : $"{details}\n{message.Life()}") { FoundAt = _world.Now });
     }
 

@@ -53,7 +53,8 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
             await World.WaitAsync(1);
         }
 
-        await World.EventuallyAsync(() => Task.FromResult(_twins.All(twin => twin.Value.IsSettled || (!twin.Key.IsShared && HasNewest(twin.Key)))));
+        // The newest does not end the wait: an overlapping subscription of QoS 0 gets it at once, ahead of all that has waited.
+        await World.EventuallyAsync(() => Task.FromResult(_twins.Values.All(static twin => twin.IsSettled)));
         _twins.Values.ToList().ForEach(static twin => twin.Close());
         _lines.ForEach(static line => line.Stop());
     }
@@ -91,7 +92,7 @@ internal sealed class RestoredSessions(Fleet fleet, RestoredBackup backup)
     private bool MayBeWithAnother(Inbox inbox, Post post) =>
         (post.IsSentAgain && inbox.HasQueueGroup) || inbox.ReceiversWithQos2(post).Any(member => !_sure.Exists(sure => sure.Device == member));
 
-    /// <summary>Whether the last new message that is owed has come, behind which no older one comes in a session.</summary>
+    /// <summary>Whether the last new message that is owed has come.</summary>
     private bool HasNewest(Inbox inbox) => _newest.GetValueOrDefault(inbox) is not { } newest || _twins[inbox].HasArrived(newest);
 
     private static bool Takes((Subscription Subscription, Device Device) sure, string topic) =>
