@@ -20,6 +20,13 @@ public interface IStreamsGrain : IGrainWithIntegerKey
     Task<StreamChange> CheckAsync(StreamSettings stream, bool isNew = false, bool isDryRun = false);
 
     /// <summary>
+    /// Whether the limits of a stream's servers leave room for its size limit. For a new stream, whether enough servers with room run. Changes nothing.
+    /// Silos before 0.5.0 do not know it.
+    /// </summary>
+    [Alias("HasRoom")]
+    Task<bool> HasRoomAsync(StreamSettings stream);
+
+    /// <summary>
     /// Changes the settings of the stream of this name. A stream that a loader is filling is changed only by that <paramref name="loader"/>, which names the
     /// group that it has created, or 0 if it does not know it.
     /// </summary>

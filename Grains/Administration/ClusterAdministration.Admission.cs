@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Replication.Peers;
+using Google.Protobuf;
 
 namespace Bayou.Grains.Administration;
 
@@ -30,17 +31,20 @@ public sealed partial class ClusterAdministration
 
     /// <summary>
     /// A move can be taken back only to a server that stays, so the admission comes first. But it reckons the server's share without the replicas that are
-    /// about to return. So the moves that it begins are taken back too, and a second admission gives the server what it still lacks.
+    /// about to return. So the moves that it begins are taken back too, and a second admission gives the server what it still lacks. After the first
+    /// one nothing tells these moves from others. So their groups are noted before it, and a repeated command finds those that are <paramref name="owed"/>.
     /// </summary>
-    private static List<MetadataCommand> PlanCancellations(ClusterView known, ClusterSummary summary, SiloNumber silo, MetadataStateMachine admitted)
+    private static List<MetadataCommand> PlanCancellations(
+        ClusterView known, ClusterSummary summary, SiloNumber silo, MetadataStateMachine admitted, HashSet<ulong> owed)
     {
         var (cancellations, undoesRemoval) = (new List<MetadataCommand>(), false);
         foreach (var group in summary.Groups.Where(static group => group.Channel is not null))
         {
             // With several leaving replicas a cancellation might bring back the wrong one.
             var (before, after) = (known.Metadata.Channels[group.Channel!], admitted.Channels[group.Channel!]);
-            var isOfRemoval = before.Leaving is [var own] && new ReplicaId(own).Silo == silo;
-            if (after.Leaving is not [var leaving] || !(isOfRemoval || before.Leaving.Count == 0)
+            var isOwed = before.Leaving.Count == 1 && owed.Contains(group.Group);
+            var isOfRemoval = known.Metadata.Silos.All[silo].IsLeaving && before.Leaving is [var own] && new ReplicaId(own).Silo == silo;
+            if (after.Leaving is not [var leaving] || !(isOfRemoval || isOwed || before.Leaving.Count == 0)
                 || (isOfRemoval && !admitted.Silos.Suits(silo, after.Stream?.Tags)))
             {
                 continue;
@@ -52,7 +56,7 @@ public sealed partial class ClusterAdministration
             if (successor != SiloNumber.None && known.IsAlive(new ReplicaId(leaving).Silo))
             {
                 cancellations.Add(new MetadataCommand { CancelMove = new CancelMove { Group = group.Group, Silos = { successor.Value } } });
-                undoesRemoval |= isOfRemoval;
+                undoesRemoval |= isOfRemoval || isOwed;
             }
         }
 
@@ -69,15 +73,26 @@ public sealed partial class ClusterAdministration
 
         var command = host.Metadata.WithZones(new MetadataCommand { AdmitSilo = new AdmitSilo { Silo = silo.Value } });
         var admitted = known.Metadata.Preview(command, out _);
-        if (!entry.IsDrained && !entry.IsLeaving && PlacementDifference.Between(known.Metadata, admitted).Count == 0)
+        var row = known.Metadata.Rows.GetValueOrDefault(MetadataStateMachine.AdmissionRow);
+        HashSet<ulong> owed = Admission.Parser.ParseFrom(row.Value.Span) is var unfinished && unfinished.Silo == silo.Value ? [.. unfinished.Groups] : [];
+        if (!entry.IsDrained && !entry.IsLeaving && owed.Count == 0 && PlacementDifference.Between(known.Metadata, admitted).Count == 0)
         {
             return Change.None($"{node} takes part in full already.");
         }
 
         var change = new Change(command, $"{node} takes part in full, and gets its share of the replicas.");
-        return entry.IsLeaving && mayCancel && PlanCancellations(known, summary, silo, admitted) is [_, ..] cancellations
-            ? change with { FollowUps = [.. cancellations, command], Finish = () => CancelAsync(cancellations, command) }
-            : change;
+        if (!mayCancel || PlanCancellations(known, summary, silo, admitted, entry.IsLeaving ? [] : owed) is not [_, ..] cancellations)
+        {
+            return owed.Count == 0 ? change : change with { Finish = () => ForgetAdmissionAsync(silo) };
+        }
+
+        var note = new Admission { Silo = silo.Value, Groups = { cancellations.Select(static cancellation => cancellation.CancelMove.Group) } };
+        return change with
+        {
+            Begin = () => host.Metadata.PutRowAsync(MetadataStateMachine.AdmissionRow, row.Version, note.ToByteArray()),
+            FollowUps = [.. cancellations, command],
+            Finish = () => CancelAsync(cancellations, command),
+        };
     }
 
     /// <summary>A cancellation is refused if its move has ended meanwhile, which does no harm.</summary>
@@ -89,6 +104,15 @@ public sealed partial class ClusterAdministration
         }
 
         await ProposeAsync(admission);
-        await host.Metadata.PassBarrierAsync();
+        await ForgetAdmissionAsync(new SiloNumber(admission.AdmitSilo.Silo));
+    }
+
+    /// <summary>Its barrier also lets the next request to this silo see what was proposed before.</summary>
+    private async Task ForgetAdmissionAsync(SiloNumber silo)
+    {
+        if (await host.Metadata.ReadRowAsync(MetadataStateMachine.AdmissionRow) is { } row && Admission.Parser.ParseFrom(row.Value.Span).Silo == silo.Value)
+        {
+            await host.Metadata.RemoveRowAsync(MetadataStateMachine.AdmissionRow, row.Version);
+        }
     }
 }

@@ -116,6 +116,7 @@ public sealed partial class ClusterAdministration(
             var moved = change.Moves.Count == 0 ? "" : $" Replicas may be moving off {node} already.";
             try
             {
+                await change.Begin();
                 await host.Metadata.MoveAsync(change.Moves);
                 result = await ProposeAsync(command);
 
@@ -265,6 +266,9 @@ public sealed partial class ClusterAdministration(
 
         /// <summary>The commands that <see cref="Finish"/> proposes, as far as the plan is to show their effect.</summary>
         public List<MetadataCommand> FollowUps { get; init; } = [];
+
+        /// <summary>Runs before anything is proposed.</summary>
+        public Func<Task> Begin { get; init; } = static () => Task.CompletedTask;
 
         /// <summary>Runs once the command is applied here.</summary>
         public Func<Task> Finish { get; init; } = static () => Task.CompletedTask;

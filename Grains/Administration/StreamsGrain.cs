@@ -71,6 +71,8 @@ public sealed partial class StreamsGrain(
         bool MayUse(int level) => !isDryRun || host.Level >= level;
     }
 
+    public Task<bool> HasRoomAsync(StreamSettings stream) => host.Metadata.HasRoomAsync(stream);
+
     public async Task<StreamChange> UpdateAsync(StreamSettings stream, ulong? loader = null, TimeSpan? timeLeft = null)
     {
         using var deadline = RequestDeadline.Continue(timeLeft, time);

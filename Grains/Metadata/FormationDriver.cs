@@ -306,6 +306,18 @@ internal sealed class FormationDriver(
             return obstacle;
         }
 
+        // A new silo gets the replicas that streams lack at once, and keeps them. So a tag that forbids that must come with it, unless a release that ignores
+        // the tag is still there.
+        var known = services.Peers.Current;
+        var isExcluded = bearer == SiloNumber.None && SiloRegistry.Excludes(tags)
+            && Math.Min(knownLevel, services.Level.KnownByAll(known.Silos.Keys)) >= FormatLevels.ExcludedServers;
+        if (isExcluded && level < FormatLevels.ExcludedServers
+            && known.Silos.Keys.Order().FirstOrDefault(silo => silo != known.Own && !services.Liveness.IsAlive(silo)) is var away && away != SiloNumber.None)
+        {
+            return $"for {known.NameOf(away)}, without which the cluster cannot raise the format level that the tag !jetstream needs. Start it, give it up "
+                + $"with \"bayou cluster remove {known.NameOf(away)}\" at another server, or take the tag off this one";
+        }
+
         // A cluster of one first raises its format level and records its current name, while no other silo can be down and block that.
         var isOnly = cluster.Neighbours is not null && _metadata.Machine.Silos.Present.Count() == 1;
         if (!_isChanging && !(isOnly && level >= FormatLevels.Growth && _metadata.Renames(_metadata.Machine).Any()))
@@ -318,12 +330,13 @@ internal sealed class FormationDriver(
 
         return null;
 
-        // A new silo gets the replicas that streams lack at once, so a tag that forbids that must come with it. If the level cannot be had, it joins without.
+        // If the level cannot be had now, the silo asks again.
         async Task RegisterAsync()
         {
-            var isExcluded = bearer == SiloNumber.None && SiloRegistry.Excludes(tags) && knownLevel >= FormatLevels.ExcludedServers
-                && await owner.RequireLevelAsync(FormatLevels.ExcludedServers) is null;
-            await _metadata.RegisterSiloAsync(asker, bearer, level > 1 || isExcluded ? knownLevel : 0, isExcluded ? tags : null);
+            if (!isExcluded || await owner.RequireLevelAsync(FormatLevels.ExcludedServers) is null)
+            {
+                await _metadata.RegisterSiloAsync(asker, bearer, level > 1 || isExcluded ? knownLevel : 0, isExcluded ? tags : null);
+            }
         }
     }
 

@@ -149,6 +149,25 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
               select silo.Value]
         : [];
 
+    /// <inheritdoc cref="IStreamsGrain.HasRoomAsync"/>
+    internal Task<bool> HasRoomAsync(StreamSettings stream) => QueryAsync(machine =>
+    {
+        // A silo that is down may never have told its limit.
+        var peers = _services.Peers.Current;
+        List<ulong> down = [.. from silo in peers.Silos.Keys where silo != peers.Own && !_services.Liveness.IsAlive(silo) select silo.Value];
+        List<ulong> barred = [.. down.Union(FindWithoutRoom(stream))];
+        if (machine.Channels.GetValueOrDefault(StreamChannels.ChannelOf(stream)) is { } placement)
+        {
+            return stream.Replicas <= placement.Replicas.Count && !placement.Replicas.Any(replica => barred.Contains(new ReplicaId(replica).Silo.Value));
+        }
+
+        barred.AddRange(Avoided(stream.Replicas, stream.Tags));
+
+        // Without that level no silo can be avoided, and it cannot be raised while one is down. Tags that no silo has told yet are checked at the creation.
+        return (down.Count == 0 || _services.Level.InForce >= FormatLevels.Resizing)
+            && SufficeWithout(machine, machine.Silos.AreTagged ? stream : stream with { Tags = null }, barred);
+    });
+
     /// <inheritdoc cref="ChannelDirectory.Check"/>
     internal Task<MetadataResult?> CheckNewStreamAsync(StreamSettings stream, StorageQuota? quota) =>
         QueryAsync(machine => machine.Check(CreationOf(stream, quota)));
@@ -414,12 +433,14 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     private List<ulong> Avoided(MetadataStateMachine machine, StreamSettings stream, List<ulong> full)
     {
         List<ulong> usual = [.. Avoided(stream.Replicas, stream.Tags)], all = [.. usual.Union(full).Order()];
+        return usual.Count == 0 || SufficeWithout(machine, stream, all) ? all : usual;
+    }
+
+    private bool SufficeWithout(MetadataStateMachine machine, StreamSettings stream, List<ulong> avoided)
+    {
         var others = machine.Silos.Active
-            .Where(silo => !all.Contains(silo.Value) && machine.Silos.Suits(silo, stream.Tags) && !machine.IsExcluded(silo)).ToList();
-        return usual.Count == 0
-            || (others.Count >= Math.Max(1, stream.Replicas) && machine.ZonesBy(_services.Options.ZoneTag).For(stream.Tags).Suffice(others, stream.Replicas))
-                ? all
-                : usual;
+            .Where(silo => !avoided.Contains(silo.Value) && machine.Silos.Suits(silo, stream.Tags) && !machine.IsExcluded(silo)).ToList();
+        return others.Count >= Math.Max(1, stream.Replicas) && machine.ZonesBy(_services.Options.ZoneTag).For(stream.Tags).Suffice(others, stream.Replicas);
     }
 
     private bool HasToNote => Unnoted().Any() || DueLevel is not null || DueRenames.Any();

@@ -21,6 +21,9 @@ public sealed class MetadataStateMachine
     /// <summary>Begins the key of a row with a <see cref="Home"/>. The name of a silo that has yet to join follows.</summary>
     internal const string HomePrefix = "home/";
 
+    /// <summary>The row with the last <see cref="Admission"/>, until that is finished.</summary>
+    internal const string AdmissionRow = "admission";
+
     /// <summary>More voters would make the metadata slower without making it safer in practice.</summary>
     private const int MaxVoters = 5;
 
@@ -256,11 +259,16 @@ public sealed class MetadataStateMachine
     /// <inheritdoc cref="ChannelDirectory.HasReturned"/>
     internal bool HasReturned(GroupId group, ReplicaId replica) => _channels.HasReturned(group, replica);
 
-    /// <summary>The silos and the channels as they are now, for a reader on another thread; without the rows of grain state.</summary>
+    /// <summary>The silos and the channels as they are now, for a reader on another thread; of the rows only <see cref="AdmissionRow"/>.</summary>
     internal MetadataStateMachine Copy()
     {
         var copy = new MetadataStateMachine();
         copy.Restore(Save(withRows: false));
+        if (_rows.TryGetValue(AdmissionRow, out var admission))
+        {
+            copy.Keep(AdmissionRow, admission);
+        }
+
         return copy;
     }
 

@@ -1,5 +1,6 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Raft.Membership;
 using Bayou.Records;
 using Bayou.Replication;
 using Bayou.Replication.Peers;
@@ -10,7 +11,8 @@ namespace Bayou.Grains.Metadata;
 /// <summary>
 /// Decides whether an empty server may take the place of a member that is down. Its directory may be empty by mistake, so only an operator gives up what the
 /// running servers may lack. Half of a group's voters have each committed entry among them. Only the group's replicas know who votes, so every live member is
-/// asked, and all must agree. Runs on the metadata's worker.
+/// asked, and all must agree. A new replica may know only voters of long ago, and learns no better while its group has no leader. So it gives up its objection
+/// if a voter that has applied as much vouches for the group. Runs on the metadata's worker.
 /// </summary>
 /// <param name="metadata">The metadata on this silo.</param>
 /// <param name="services">The services of this silo.</param>
@@ -26,6 +28,8 @@ internal sealed class ReplacementCheck(
     private const int AnswerTicks = 15;
 
     private readonly Dictionary<SiloNumber, Inquiry> _inquiries = [];
+    private readonly Dictionary<SiloNumber, long> _doubtedAt = [];
+    private readonly Dictionary<(SiloNumber Member, GroupId Group), long> _vouchedAt = [];
     private long _tick;
 
     public void Tick()
@@ -38,6 +42,9 @@ internal sealed class ReplacementCheck(
                 _inquiries.Remove(member);
             }
         }
+
+        Expire(_doubtedAt, QuestionTicks);
+        Expire(_vouchedAt, AnswerTicks);
     }
 
     /// <summary>Why the member may not be replaced yet, after the word "Waiting"; null if it may. Asks the other members.</summary>
@@ -56,10 +63,7 @@ internal sealed class ReplacementCheck(
                 + $"{known.NameOf(member)} had before. If those are lost for good, \"bayou recover\" makes {known.OwnName} a cluster of its own";
         }
 
-        // An earlier release would not answer.
-        var witnesses = known.Silos.Keys
-            .Where(silo => silo != known.Own && services.Liveness.IsAlive(silo) && !(services.Level.KnownBy(silo) < FormatLevels.Replacements))
-            .Order().ToList();
+        var witnesses = FindWitnesses();
         var inquiry = _inquiries[member] = _inquiries.GetValueOrDefault(member) ?? new Inquiry { AskedAt = _tick - QuestionTicks };
         if (_tick - inquiry.AskedAt >= QuestionTicks)
         {
@@ -81,9 +85,23 @@ internal sealed class ReplacementCheck(
         {
             _inquiries.GetValueOrDefault(member)?.Answers[from] = (word.Objection, _tick);
         }
+        else if (word.Vouched.Count > 0)
+        {
+            foreach (var group in word.Vouched)
+            {
+                _vouchedAt[(member, new GroupId(group))] = _tick;
+            }
+        }
         else if (metadata.Replica.AppliedIndex >= word.Applied && metadata.Machine.Silos.Present.Contains(member))
         {
-            send(peer, new Wire.Formation { Replaced = word.Replaced, Objection = FindObjection(member) ?? string.Empty });
+            if (word.Doubts.Count > 0)
+            {
+                _ = VouchAsync(peer, member, word.Doubts);
+            }
+            else
+            {
+                send(peer, new Wire.Formation { Replaced = word.Replaced, Objection = FindObjection(member) ?? string.Empty });
+            }
         }
     }
 
@@ -92,6 +110,66 @@ internal sealed class ReplacementCheck(
         [var only] => new ChannelName(only).Described,
         var many => $"{new ChannelName(many[0]).Described} and of {many.Count - 1} more",
     };
+
+    /// <summary>Whether a replica votes, and its log holds no change of voters that the others may have committed. On the replica's worker.</summary>
+    private static bool KnowsVoters(Replica replica) => replica is { IsDamaged: false, Membership: var members }
+        && members.Voters.Concat(members.VotersOutgoing).Contains(replica.Id.Value)
+        && replica.Unapplied().ToArray().Where(static entry => entry.IsConfChange)
+            .SelectMany(static entry => ConfChange.Decode(entry.Data).Steps).All(static step => step.Kind == ConfChangeKind.AddLearner);
+
+    private void Expire<TKey>(Dictionary<TKey, long> ticks, int age)
+        where TKey : notnull
+    {
+        foreach (var (key, tick) in ticks)
+        {
+            if (_tick - tick >= age)
+            {
+                ticks.Remove(key);
+            }
+        }
+    }
+
+    /// <summary>The other live members, without those of an earlier release, which would not answer.</summary>
+    private List<SiloNumber> FindWitnesses() =>
+    [
+        .. from silo in services.Peers.Current.Silos.Keys
+           where silo != services.Peers.Current.Own && services.Liveness.IsAlive(silo) && !(services.Level.KnownBy(silo) < FormatLevels.Replacements)
+           orderby silo
+           select silo,
+    ];
+
+    /// <summary>Asks the others to vouch for the groups in which this silo has no vote. It asks again before their answers run out.</summary>
+    private void Doubt(SiloNumber member, IEnumerable<GroupId> groups)
+    {
+        var doubts = groups.Select(findReplica).OfType<Replica>().Where(static replica => replica.IsVoteless)
+            .ToDictionary(static replica => replica.Group.Value, static replica => replica.AppliedIndex);
+        if (doubts.Count > 0 && _doubtedAt.TryAdd(member, _tick))
+        {
+            FindWitnesses().ForEach(silo => send(
+                services.Peers.Current.NameOf(silo)!,
+                new Wire.Formation { Replaced = member.Value, Applied = metadata.Replica.AppliedIndex, Doubts = { doubts } }));
+        }
+    }
+
+    private async Task VouchAsync(string peer, SiloNumber member, IDictionary<ulong, ulong> doubts)
+    {
+        var answers = await Task.WhenAll(
+            from doubt in doubts
+            let replica = findReplica(new GroupId(doubt.Key))
+            where replica is not null
+            select replica.QueryAsync(() => (replica.Group, Knows: replica.AppliedIndex >= doubt.Value && KnowsVoters(replica))));
+        await metadata.QueryAsync(machine =>
+        {
+            var vouched = answers.Where(answer => answer.Knows && machine.Find(answer.Group) is { } placement
+                && placement.On(services.Peers.Current.Own) is not null && FindTooFew(placement, member) is null).ToList();
+            if (vouched.Count > 0)
+            {
+                send(peer, new Wire.Formation { Replaced = member.Value, Vouched = { vouched.Select(static answer => answer.Group.Value) } });
+            }
+
+            return vouched.Count;
+        });
+    }
 
     /// <summary>This silo's own reason against the replacement; null if it has none.</summary>
     private string? FindObjection(SiloNumber member)
@@ -108,9 +186,11 @@ internal sealed class ReplacementCheck(
             return $"for the removal of the former server {name} to end";
         }
 
-        var byIsOnly = (from channel in metadata.Machine.Channels
-                        where channel.Value.On(member) is not null
-                        let voters = FindTooFew(channel.Value, member)
+        var lacking = metadata.Machine.Channels
+            .Where(channel => channel.Value.On(member) is not null && FindTooFew(channel.Value, member) is not null).ToList();
+        Doubt(member, lacking.Select(static channel => channel.Value.Group));
+        var byIsOnly = (from channel in lacking
+                        let voters = FindTooFew(channel.Value, member, isVouchedFor: _vouchedAt.ContainsKey((member, channel.Value.Group)))
                         where voters is not null
                         select (channel.Key, IsOnly: voters.All(voter => new ReplicaId(voter).Silo == member)))
             .ToLookup(static channel => channel.IsOnly, static channel => channel.Key);
@@ -125,7 +205,7 @@ internal sealed class ReplacementCheck(
     }
 
     /// <summary>Finds replicas that may be a channel's voters, and of which fewer than half are left without the member; null for none.</summary>
-    private IReadOnlyList<ulong>? FindTooFew(ChannelPlacement placement, SiloNumber member)
+    private IReadOnlyList<ulong>? FindTooFew(ChannelPlacement placement, SiloNumber member, bool isVouchedFor = false)
     {
         ulong[] holders = [.. placement.Replicas, .. placement.Leaving];
 
@@ -137,7 +217,7 @@ internal sealed class ReplacementCheck(
 
         var (own, replica) = (services.Peers.Current.Own, findReplica(placement.Group));
         List<IReadOnlyList<ulong>> sets = [holders];
-        if (placement.On(own) is not null)
+        if (placement.On(own) is not null && !(isVouchedFor && replica is { IsVoteless: true }))
         {
             // The group may have dropped its leaving voters without their knowledge, once all the others vote.
             var voters = replica?.Membership.Voters ?? placement.Founders;

@@ -32,7 +32,7 @@ internal static class StorageRules
 
     /// <summary>
     /// Checks that the server has room for a stream beside the streams of all accounts, going by their size limits. In a cluster that depends on placement, so
-    /// only a stream that fits on no server is refused.
+    /// the others do not count.
     /// </summary>
     public static ApiError? CheckServer(StreamConfig config, JetStreamOptions server, IEnumerable<StreamConfig> others, bool isCluster)
     {

@@ -193,6 +193,11 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
             : Shown(await LeaderCalls.RetryAsync(time, () => Streams.CheckAsync(stream, isNew, isDryRun)));
     }
 
+    /// <inheritdoc cref="IStreamsGrain.HasRoomAsync"/>
+    /// <remarks>False while there are older servers, which do not tell their room.</remarks>
+    public async Task<bool> HasRoomAsync(StreamSettings stream) =>
+        catalog.KnownLevel >= FormatLevels.DryRuns && await LeaderCalls.RetryAsync(time, () => Streams.HasRoomAsync(WithKeys(stream)));
+
     public async Task<IReadOnlyList<StreamSettings>> ListAsync() =>
         [.. (await Streams.ListAsync()).Where(stream => stream.Allows(StreamUse.Find) && ChannelKey.Parse(stream.Name).Account == Name).Select(Shown)];
 

@@ -228,17 +228,24 @@ internal sealed partial class StreamRequests(
         var reserving = others.Where(static stream => stream.IsCapturing).Select(static stream => SettingsCodec.ConfigOf(stream))
             .Concat(account.Elsewhere.Select(static entry => entry.ToConfig()));
         return StorageRules.Check(config, limits, reserving.Where(other => other.Name != config.Name))
-            ?? (Options is { MaxFileBytes: null, MaxMemoryBytes: null } ? null : CheckServer(config, await account.ListAllAsync()));
+            ?? (Options is { MaxFileBytes: null, MaxMemoryBytes: null } ? null : await CheckServerAsync(config, await account.ListAllAsync()));
     }
 
     /// <summary>Checks the server's storage limits. An existing stream keeps the room it has reserved, even if the limits have been lowered since.</summary>
-    private ApiError? CheckServer(StreamConfig config, IReadOnlyList<StreamSettings> all)
+    private async Task<ApiError?> CheckServerAsync(StreamConfig config, IReadOnlyList<StreamSettings> all)
     {
         var key = account.KeyOf(config.Name);
         var error = all.Any(stream => stream.Name == key && Math.Max(0, config.MaxBytes) <= stream.MaxBytes)
             ? null
             : StorageRules.CheckServer(
                 config, Options, all.Where(stream => stream.IsCapturing && stream.Name != key).Select(SettingsCodec.ConfigOf), account.ServerCount > 1);
+
+        // The server that is asked need not get a replica.
+        if (error is not null && account.ServerCount > 1
+            && await account.HasRoomAsync(SettingsCodec.ToSettings(config, ChannelMetadataKeys.ChannelOf(config), created: 0)))
+        {
+            return null;
+        }
 
         // In a super-cluster even a single server's lack of room is a matter of placement, since another cluster may have some.
         return error is not null && account.SuperCluster is not null ? ApiErrors.ClusterNoStorage : error;

@@ -68,7 +68,10 @@ public sealed class ClusterChanges(SiteOperator hands, Random random)
     }
 
     /// <summary>Ends a server, and replaces its disk if the others have all that it had. It may be removed as a lost one first.</summary>
-    public async Task ReplaceDiskAsync(Server server, bool isRemoved)
+    /// <param name="server">The server to end.</param>
+    /// <param name="isRemoved">Whether it is removed.</param>
+    /// <param name="meanwhile">What else happens before a server that is not removed comes back empty.</param>
+    public async Task ReplaceDiskAsync(Server server, bool isRemoved, Func<Task>? meanwhile = null)
     {
         var (asked, isReplaced, begun) = (OtherThan(server), false, World.Now);
         await hands.HoldAsync(server, async () =>
@@ -88,6 +91,7 @@ public sealed class ClusterChanges(SiteOperator hands, Random random)
             {
                 server.Machine.ReplaceDisk();
                 isReplaced = true;
+                await (meanwhile?.Invoke() ?? Task.CompletedTask);
             }
         });
         if (isReplaced)

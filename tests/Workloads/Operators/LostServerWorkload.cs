@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Bayou.Workloads.Clients.JetStream;
 using Bayou.Workloads.Sites;
 using Bayou.Workloads.Streams;
 
@@ -6,7 +7,8 @@ namespace Bayou.Workloads.Operators;
 
 /// <summary>
 /// A log of events with two or three replicas, whose servers are lost for good, removed and replaced, one after the other. It must keep every message. Beside
-/// it is a stream of one replica that the operator gives up, and that must outlast this with its settings.
+/// it is a stream of one replica that the operator gives up, and that must outlast this with its settings. At times a disk is only replaced, while the log
+/// is moved off another server.
 /// </summary>
 public sealed class LostServerWorkload(World world) : EventLogWorkload(world)
 {
@@ -47,14 +49,41 @@ public sealed class LostServerWorkload(World world) : EventLogWorkload(world)
 
     private async Task OperateAsync()
     {
-        var hands = new SiteOperator(this, Site);
+        var (hands, owner) = (new SiteOperator(this, Site), ConnectJetStream(Site, Account.Owner, "operator"));
         while (await PauseAsync(6))
         {
             var random = new Random(Random.Next());
             var server = random.Pick(Site.Mortals);
-            if (Step($"loses {server} for good"))
+            if (random.Chance(0.4))
+            {
+                await ReplaceWhileMovingAsync(hands, owner, server, random);
+            }
+            else if (Step($"loses {server} for good"))
             {
                 await hands.MaintainAsync(() => new ClusterChanges(hands, random).LoseForGoodAsync(server, Account.Qualify(Expendable)));
+            }
+        }
+    }
+
+    /// <summary>A group of two that has lost a replica has no leader, so its new replica stays blank until the empty server has joined.</summary>
+    private async Task ReplaceWhileMovingAsync(SiteOperator hands, JetStreamClient owner, Server server, Random random)
+    {
+        if (Step($"replaces the disk of {server} while {Stream} moves"))
+        {
+            await hands.MaintainAsync(() => new ClusterChanges(hands, random).ReplaceDiskAsync(server, isRemoved: false, EvacuateAsync));
+        }
+
+        async Task EvacuateAsync()
+        {
+            foreach (var other in Site.Servers.FindAll(other => other != server))
+            {
+                var answer = await owner.CallAsync($"STREAM.PEER.EVACUATE.{Stream}", new JsonObject { ["peer"] = other.Name });
+                Tell($"moves {Stream} off {other}, and gets {answer}");
+                if (answer.IsSuccess)
+                {
+                    Ledger.Count("operations: a disk is replaced while a stream moves");
+                    return;
+                }
             }
         }
     }

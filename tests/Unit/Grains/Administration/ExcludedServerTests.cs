@@ -33,6 +33,23 @@ public sealed class ExcludedServerTests
     }
 
     [Fact]
+    public async Task JoiningServer_WaitsWhileAServerThatIsAwayPreventsTheLevel()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3, tagsOf: static name => name == "new" ? ["!jetstream"] : []);
+        await cluster.PlaceAsync("S", replicas: 4);
+        await cluster.EndAsync(isKilled: false, cluster.Named("s2"));
+        await MemoryCluster.UntilAsync(() => cluster.Servers.All(static server => server.Host.AbsentPeers is ["s2"]));
+        var told = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        cluster.Loses = frame => frame.Span.IndexOf("bayou cluster remove s2"u8) >= 0 && told.TrySetResult();
+
+        var joining = cluster.JoinAsync("new");
+        await Task.WhenAny(told.Task, joining);
+        await cluster.RestoreAsync("s2");
+        await joining;
+        Assert.Equal(3, cluster.Named("new").PlacementOf("S")!.Replicas.Count);
+    }
+
+    [Fact]
     public async Task Server_KeepsItsReplicasAndGetsNoOthers_AsLongAsItHasTheTag()
     {
         string[] tags = [];

@@ -1,10 +1,12 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Metadata;
 using Bayou.Grains.Metadata.Log;
 using Bayou.Replication.Peers;
 using Bayou.Storage;
 using Bayou.Unit.Grains.Replicas;
+using Google.Protobuf;
 using Xunit;
 
 namespace Bayou.Unit.Grains.Administration;
@@ -145,8 +147,10 @@ public sealed class RemovalPlacementTests
         Assert.Equal([holder.Name], asked.Host.Registry.LeaderCandidates(asked.PlacementOf("S")));
     }
 
-    [Fact]
-    public async Task RemovalThatDoesNotFit_IsWarnedOf_AndTakenBackWhole()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task RemovalThatDoesNotFit_IsWarnedOf_AndTakenBackWhole(bool isInterrupted)
     {
         await using var cluster = await MemoryCluster.StartAsync(3);
         var homes = new Dictionary<string, MemoryCluster.Server>();
@@ -165,10 +169,12 @@ public sealed class RemovalPlacementTests
             static warning => warning.Contains("too little room for stream C", StringComparison.Ordinal));
         await cluster.RemoveAsync(leaving, at: asked.Name);
         Assert.Single(asked.PlacementOf("C")!.Leaving);
+        asked = isInterrupted ? await InterruptAdmissionAsync(cluster, leaving, asked.PlacementOf("C")!) : asked;
 
         await MemoryCluster.InsistAsync(async () =>
             (await cluster.AdministrationAt(asked.Name).AddAsync(leaving, dryRun: false)).Outcome != AdminOutcome.Unavailable);
         Assert.All(homes, home => Assert.Equal(home.Value.Host.Life.Silo, new ReplicaId(Assert.Single(asked.PlacementOf(home.Key)!.Replicas)).Silo));
+        await MemoryCluster.InsistAsync(async () => await asked.Host.Metadata.ReadRowAsync(MetadataStateMachine.AdmissionRow) is null);
         cluster.LostBytes = null;
         await MemoryCluster.UntilAsync(() => homes.Keys.All(stream => asked.PlacementOf(stream)!.Leaving.Count == 0));
     }
@@ -207,6 +213,30 @@ public sealed class RemovalPlacementTests
         await MemoryCluster.InsistAsync(async () => (await streams.UpdateAsync(stream with { MaxMessages = 5 })).Outcome == StreamOutcome.Done);
 
         Assert.Equal(replicas, server.PlacementOf("S")!.Replicas);
+    }
+
+    /// <summary>Kills the asked server between the admission and the cancellation of a move, and returns it when it runs again.</summary>
+    private static async Task<MemoryCluster.Server> InterruptAdmissionAsync(MemoryCluster cluster, string leaving, ChannelPlacement moving)
+    {
+        // The leader would keep the cancellation in its log, and commit it after its restart.
+        await MemoryCluster.UntilAsync(() => cluster.Servers.Any(static server => server.Host.Metadata.Replica.IsLeading));
+        var asked = cluster.Servers.First(server => server.Name != leaving && !server.Host.Metadata.Replica.IsLeading);
+        await MemoryCluster.InsistAsync(() => asked.Host.Metadata.QueryAsync(static machine => machine.Silos.Leaving.Any()));
+        var cancellation = new MetadataCommand { CancelMove = new() { Group = moving.Group.Value, Silos = { new ReplicaId(moving.Replicas[0]).Silo.Value } } }
+            .ToByteArray();
+        cluster.Loses = frame => frame.Span.IndexOf(cancellation) >= 0;
+        Task adding = Task.CompletedTask;
+        await MemoryCluster.InsistAsync(async () =>
+        {
+            var isAdmitted = await asked.Host.Metadata.QueryAsync(static machine => !machine.Silos.Leaving.Any());
+            adding = adding.IsCompleted && !isAdmitted ? cluster.AdministrationAt(asked.Name).AddAsync(leaving, dryRun: false) : adding;
+            return isAdmitted;
+        });
+        await cluster.EndAsync(isKilled: true, asked);
+        cluster.Loses = null;
+        await cluster.RestoreAsync(asked.Name);
+        await MemoryCluster.UntilAsync(() => cluster.Servers.All(static server => server.Host.AbsentPeers.Count == 0));
+        return cluster.Named(asked.Name);
     }
 
     private static async Task<MemoryCluster> StartAsync(int size, string zoneTag, Func<string, string> zoneOf)

@@ -54,6 +54,9 @@ internal sealed class MemoryCluster : IAsyncDisposable
     /// <summary>No frame that contains these bytes arrives.</summary>
     public byte[]? LostBytes { get; set; }
 
+    /// <summary>Sees each frame that is sent, and says whether it is lost.</summary>
+    public Predicate<ReadOnlyMemory<byte>>? Loses { get; set; }
+
     /// <summary>Whether servers start on damaged disks.</summary>
     public bool HasDamage { get; set; }
 
@@ -286,7 +289,7 @@ internal sealed class MemoryCluster : IAsyncDisposable
 
         public void Send(string peer, PeerLane lane, ReadOnlyMemory<byte> frame)
         {
-            if (lane != _cluster.LostLane && !(_cluster.LostBytes is { } lost && frame.Span.IndexOf(lost) >= 0)
+            if (lane != _cluster.LostLane && !(_cluster.LostBytes is { } lost && frame.Span.IndexOf(lost) >= 0) && _cluster.Loses?.Invoke(frame) != true
                 && _cluster._running.GetValueOrDefault(Name) == this
                 && _cluster._running.TryGetValue(peer, out var target) && target._isStarted)
             {

@@ -47,7 +47,14 @@ public sealed class ServerRoomTests
             var stream = ClusterOperator.Settings(name, replicas: 1) with { MaxBytes = 1000 };
             await MemoryCluster.InsistAsync(async () => (await cluster.StreamsAt("s0").CreateAsync(stream)).Stream is not null);
             Assert.False(server.PlacementOf(name)!.IsKeptOn(cluster.Named(small).Host.Life.Silo));
+            Assert.True(await cluster.StreamsAt("s0").HasRoomAsync(stream));
+            Assert.False(await cluster.StreamsAt("s0").HasRoomAsync(stream with { Replicas = 3 }));
         }
+
+        var two = ClusterOperator.Settings("NEW", replicas: 2) with { MaxBytes = 1000 };
+        await MemoryCluster.InsistAsync(() => cluster.StreamsAt("s0").HasRoomAsync(two));
+        await cluster.EndAsync(isKilled: false, cluster.Named("s2"));
+        await MemoryCluster.InsistAsync(async () => !await cluster.StreamsAt("s0").HasRoomAsync(two));
     }
 
     [Fact]
