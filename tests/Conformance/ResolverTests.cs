@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using System.Text.Json;
 using Bayou.TestKit;
 using Microsoft.AspNetCore.Builder;
@@ -138,6 +140,34 @@ public sealed class ResolverTests : IDisposable
     [Fact]
     public async Task RequestsOfTheOperatorsTools_AreAnsweredAsByTheOracle() =>
         Assert.Equal(await PlayAsync(ServerKind.Oracle), await PlayAsync(ServerKind.Gateway));
+
+    [Fact]
+    public async Task DeletionThatCannotBeWritten_IsReported_AndHoldsAllTheSame()
+    {
+        var folder = _directory.File("accounts");
+        await using var server = await ReloadingServer.StartAsync(
+            ServerKind.Gateway,
+            $"operator: {_operator.Jwt}\nsystem_account: {_system.Public}\nresolver {{ type: full, dir: \"{folder}\", allow_delete: true }}\n"
+                + $"resolver_preload {{ {_system.Public}: {_operator.SignAccount(account: _system)} }}\n");
+        using var admin = await LogInAsync(server, _operator.SignUser(_user, signer: _system));
+        Assert.StartsWith("data 200", await AskAsync("UPDATE", _operator.SignAccount()), StringComparison.Ordinal);
+        var deletion = TestOperator.Sign(_operator.Key, _operator.Key.Public, new { accounts = new[] { _operator.Account.Public }, version = 2 });
+        var file = Path.Combine(folder, Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(deletion))) + ".deletion");
+        Directory.CreateDirectory(file);
+
+        Assert.StartsWith("error 500", await AskAsync("DELETE", deletion), StringComparison.Ordinal);
+        Assert.Contains("Authorization Violation", await RefuseAsync(server, _operator.SignUser(_user)), StringComparison.Ordinal);
+
+        Directory.Delete(file);
+        Assert.StartsWith("data 200", await AskAsync("DELETE", deletion), StringComparison.Ordinal);
+        Assert.True(File.Exists(file));
+
+        async Task<string> AskAsync(string request, string jwt)
+        {
+            await admin.SendAsync($"SUB answer 1\r\nPUB $SYS.REQ.CLAIMS.{request} answer {jwt.Length}\r\n{jwt}\r\n");
+            return await ReadAsync(admin, untilEmpty: false);
+        }
+    }
 
     public void Dispose()
     {

@@ -65,8 +65,7 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
             return mistake;
         }
 
-        JwtSignature? activation = null;
-        if (exporter.FindExport(options) is not { } export || !Allows(export, exporter, importer.Name, import, out activation))
+        if (exporter.FindExport(options) is not { } export || !Allows(export, exporter, importer.Name, import, out var isActivated))
         {
             return "import not authorized";
         }
@@ -87,7 +86,7 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
             _imports[importer.Name] = known = [];
         }
 
-        known.Add(new AllowedImport(options, activation));
+        known.Add(new AllowedImport(options, isActivated));
         _names.Add(name);
         _graph.Add(importer.Name, options);
         return null;
@@ -97,10 +96,10 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
     /// <param name="exporter">The exporting account.</param>
     /// <param name="importer">The name of the importing account.</param>
     /// <param name="import">The requested import.</param>
-    /// <param name="needed">Signature of the activation that the import relies on; null if it needs none.</param>
-    private bool Allows(ExportClaims export, SignedAccount exporter, string importer, SignedImport import, out JwtSignature? needed)
+    /// <param name="isActivated">Whether the import relies on an activation.</param>
+    private bool Allows(ExportClaims export, SignedAccount exporter, string importer, SignedImport import, out bool isActivated)
     {
-        needed = null;
+        isActivated = false;
         if (export.AccountTokenPosition > 0)
         {
             return import.Options.Subject.Split('.').ElementAtOrDefault(export.AccountTokenPosition - 1) == importer;
@@ -111,7 +110,7 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
             return true;
         }
 
-        if (import.Activation is not { } activation || import.Signature!.IsRefuted || !Allows(activation, exporter, importer, import)
+        if (import.Activation is not { } activation || !Allows(activation, exporter, importer, import)
             || activation.CheckTime(now) is not null || export.Revocations.Include(activation.Subject, activation.IssuedAt))
         {
             return false;
@@ -128,7 +127,7 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
         }
 
         importers.Add(importer);
-        needed = import.Signature;
+        isActivated = true;
         return true;
     }
 
@@ -152,5 +151,5 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
 
 /// <summary>An import that an account may have.</summary>
 /// <param name="Options">The import.</param>
-/// <param name="Activation">Signature of the exporter's activation, if the import needs one.</param>
-internal readonly record struct AllowedImport(ImportOptions Options, JwtSignature? Activation);
+/// <param name="IsActivated">Whether the import relies on an activation of the exporter.</param>
+internal readonly record struct AllowedImport(ImportOptions Options, bool IsActivated);

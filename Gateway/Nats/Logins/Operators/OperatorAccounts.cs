@@ -66,9 +66,8 @@ internal sealed class OperatorAccounts
     /// <summary>When the first activation of an import expires, in seconds since 1970; null for never. This snapshot is out of date from then on.</summary>
     public long? NextEnd { get; }
 
-    /// <summary>The signatures of all account JWTs and activations.</summary>
-    public IEnumerable<JwtSignature> Signatures => _accounts.Values.Select(static account => account.Signature)
-        .Concat(_imports.Values.SelectMany(static imports => imports).Select(static import => import.Activation).OfType<JwtSignature>());
+    /// <summary>The signatures of all account JWTs.</summary>
+    public IEnumerable<JwtSignature> Signatures => _accounts.Values.Select(static account => account.Signature);
 
     /// <summary>
     /// Reads the accounts in the configuration and in its directory. Startup does not wait for their signatures to be verified:
@@ -158,9 +157,8 @@ internal sealed class OperatorAccounts
         return found;
     }
 
-    /// <summary>Whether the JWTs of an account, its exporters and their activations all have valid signatures. If not, this snapshot is out of date.</summary>
-    public bool HaveValidSignatures(SignedAccount account) => FindExporters(account).All(one =>
-        one.Signature.IsValid && (_imports.GetValueOrDefault(one.Name) ?? []).TrueForAll(static import => import.Activation is not { IsValid: false }));
+    /// <summary>Whether the JWTs of an account and of its exporters all have valid signatures. If not, this snapshot is out of date.</summary>
+    public bool HaveValidSignatures(SignedAccount account) => FindExporters(account).All(static one => one.Signature.IsValid);
 
     /// <inheritdoc cref="SignedAccount.Read"/>
     public string? Read(string text, out SignedAccount? account) => SignedAccount.Read(text, _operators, out account);
@@ -208,7 +206,7 @@ internal sealed class OperatorAccounts
         return new OperatorAccounts(_options, _operators, accounts, problems: [], now);
     }
 
-    private bool HasActivation(string name) => _imports.GetValueOrDefault(name)?.Exists(static import => import.Activation is not null) ?? false;
+    private bool HasActivation(string name) => _imports.GetValueOrDefault(name)?.Exists(static import => import.IsActivated) ?? false;
 
     private bool HasOperatorsOf(OperatorOptions options) =>
         _options.Operators.SequenceEqual(options.Operators) && _options.TrustedKeys.SequenceEqual(options.TrustedKeys);

@@ -10,9 +10,11 @@ internal sealed class SignedImport
     {
         (Claims, Options) = (claims, claims.ToOptions());
         Mistake = SubjectRenaming.Parse(Options.Subject, Options.LocalSubject, out _);
-        if (claims.Token.Length > 0 && JwtReader.Decode<ActivationClaims>(claims.Token, out var activation) is null)
+
+        // The signature cannot wait for a login, since the account's streams and its connected clients use the import without one.
+        if (claims.Token.Length > 0 && JwtReader.Read<ActivationClaims>(claims.Token, out var activation) is null)
         {
-            (Activation, Signature) = (activation, new JwtSignature(claims.Token, activation!.Issuer, ActivationClaims.Issuer));
+            Activation = activation;
         }
     }
 
@@ -23,9 +25,6 @@ internal sealed class SignedImport
     /// <summary>The error in the import's subjects; null for none.</summary>
     public string? Mistake { get; }
 
-    /// <summary>The exporter's activation; null if it is missing or cannot be read.</summary>
+    /// <summary>The exporter's activation; null if it is missing, cannot be read or has an invalid signature.</summary>
     public Jwt<ActivationClaims>? Activation { get; }
-
-    /// <summary>The signature of <see cref="Activation"/>.</summary>
-    public JwtSignature? Signature { get; }
 }

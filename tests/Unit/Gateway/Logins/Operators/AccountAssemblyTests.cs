@@ -127,27 +127,41 @@ public sealed class AccountAssemblyTests : IDisposable
         Assert.Null(with.Without([_operator.Account.Public], Now).Changes);
     }
 
+    /// <summary>No login need follow: the importer's streams, and its clients that are connected already, get the messages at once.</summary>
+    [Theory]
+    [InlineData("stream", true)]
+    [InlineData("stream", false)]
+    [InlineData("service", true)]
+    [InlineData("service", false)]
+    public void Activation_OpensAnExportOnlyIfItIsSigned_HoweverTheAccountsArrive(string type, bool isSigned)
+    {
+        var exporter = _operator.SignAccount(new { exports = new object[] { new { subject = "a", type, token_req = true } } });
+        var importer = Import(new { subject = "a", type, token = isSigned ? Activate("a", type) : Forge(Activate("a", type)) });
+        var both = new OperatorOptions { Operators = [_operator.Jwt], Accounts = [exporter, importer] };
+        OperatorAccounts[] ways =
+            [Load(exporter, importer), Push(Load(exporter), importer), Push(Load(importer), exporter), OperatorAccounts.Load(both, Now, Load(exporter))];
+
+        Assert.All(ways, accounts => Assert.Equal(isSigned ? (1, 0) : (0, 1), (OptionsOf(accounts)[1].Imports.Count, accounts.Problems.Count)));
+
+        static OperatorAccounts Push(OperatorAccounts accounts, string text)
+        {
+            Assert.Null(accounts.Read(text, out var pushed));
+            return accounts.With([pushed!], Now);
+        }
+    }
+
     [Fact]
-    public void ForgedActivationOrAccount_IsDetectedWhenItIsNeeded_AndLeftOut()
+    public void ForgedAccount_IsDetectedWhenItIsNeeded_AndLeftOut()
     {
         var exporter = _operator.SignAccount(new { exports = new object[] { new { subject = "a", type = "stream", token_req = true } } });
-        (string, string, (int, int))[] cases =
-            [(exporter, ImportWith(Forge(Activate("a"))), (2, 0)), (Forge(exporter), ImportWith(Activate("a")), (1, 0))];
-        foreach (var (first, second, expected) in cases)
-        {
-            var accounts = Load(first, second);
-            Assert.Empty(accounts.Problems);
-            Assert.Equal((2, 1), Count(accounts));
-            Assert.False(accounts.HaveValidSignatures(accounts.Find(_importer.Public)!));
-            accounts = accounts.With([], Now);
-            Assert.Equal(expected, Count(accounts));
-            Assert.True(accounts.HaveValidSignatures(accounts.Find(_importer.Public)!));
-            Assert.Contains(accounts.Problems, problem => problem.Contains(_operator.Account.Public, StringComparison.Ordinal));
-        }
-
-        string ImportWith(string token) => Import(new { subject = "a", type = "stream", token });
-        (int Accounts, int Imports) Count(OperatorAccounts accounts) =>
-            (accounts.Count, OptionsOf(accounts).Single(account => account.Name == _importer.Public).Imports.Count);
+        var accounts = Load(Forge(exporter), Import(new { subject = "a", type = "stream", token = Activate("a") }));
+        Assert.Empty(accounts.Problems);
+        Assert.Equal((2, 1), (accounts.Count, OptionsOf(accounts)[^1].Imports.Count));
+        Assert.False(accounts.HaveValidSignatures(accounts.Find(_importer.Public)!));
+        accounts = accounts.With([], Now);
+        Assert.Equal((1, 0), (accounts.Count, OptionsOf(accounts)[^1].Imports.Count));
+        Assert.True(accounts.HaveValidSignatures(accounts.Find(_importer.Public)!));
+        Assert.Contains(accounts.Problems, problem => problem.Contains(_operator.Account.Public, StringComparison.Ordinal));
     }
 
     [Fact]
