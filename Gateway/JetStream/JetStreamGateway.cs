@@ -112,6 +112,7 @@ public sealed class JetStreamGateway : IDisposable
             {
                 Retirement = ForwardOptions.IsOutbox(key.Name) ? new OutboxRetirement(settings, key.Account) : null,
                 HasQuota = () => api.Streams.Account.HasByteLimit || settings.Options.JetStream is { MaxFileBytes: > 0 } or { MaxMemoryBytes: > 0 },
+                IsWithdrawn = () => api.Streams.Account.AreWithdrawn,
                 BrokenRuns = SuperCluster?.Publishes.BrokenRuns,
                 Handover = SuperCluster is not { } cluster ? null
                     : (held, (home, in message) => cluster.Publishes.TrySend(home, api.Router, stream.Name, message)),

@@ -116,8 +116,15 @@ internal sealed class QuotaTracker(string account, Func<StorageQuota> quota, Lim
 {
     private const long Unlimited = long.MaxValue;
 
+    /// <summary>A full account may stay idle for ever. After this many looks without a use, only every tenth reads its usage.</summary>
+    private const int EagerLooks = 60;
+
     private long _left = quota().MaxBytes ?? Unlimited;
     private int _isUsed;
+
+    /// <summary>Bytes that were refused last; 0 once a renewal has left room for them.</summary>
+    private long _lacking;
+    private long _idleLooks;
 
     public StorageQuota Quota => quota();
 
@@ -131,6 +138,7 @@ internal sealed class QuotaTracker(string account, Func<StorageQuota> quota, Lim
         }
 
         Interlocked.Add(ref _left, bytes);
+        Interlocked.Exchange(ref _lacking, bytes);
         counts.Count(account, Quota.IsOfMemory == true ? "max_mem" : "max_file");
         return false;
     }
@@ -156,9 +164,23 @@ internal sealed class QuotaTracker(string account, Func<StorageQuota> quota, Lim
         return false;
     }
 
-    /// <summary>Whether there was an attempt to store something since the last call.</summary>
-    public bool TakeUse() => Interlocked.Exchange(ref _isUsed, 0) != 0;
+    /// <summary>
+    /// Whether the room is to be renewed: after an attempt to store something since the last call, and while it is too small for what it has refused. A purge
+    /// or a higher limit would otherwise be noticed only after the next refusal. One caller at a time.
+    /// </summary>
+    public bool TakeUse()
+    {
+        _idleLooks = Interlocked.Exchange(ref _isUsed, 0) != 0 ? 0 : _idleLooks + 1;
+        return _idleLooks == 0 || (Interlocked.Read(ref _lacking) > 0 && (_idleLooks <= EagerLooks || _idleLooks % 10 == 0));
+    }
 
     /// <summary>Sets the bytes that are left; null for no limit.</summary>
-    public void Renew(long? left) => Interlocked.Exchange(ref _left, left ?? Unlimited);
+    public void Renew(long? left)
+    {
+        Interlocked.Exchange(ref _left, left ?? Unlimited);
+        if (Interlocked.Read(ref _lacking) is var lacking && lacking <= (left ?? Unlimited))
+        {
+            Interlocked.CompareExchange(ref _lacking, 0, lacking);
+        }
+    }
 }

@@ -28,6 +28,45 @@ public sealed class AccountLimitTests
         Assert.Equal(await PlayAsync(ServerKind.Oracle), await PlayAsync(ServerKind.Gateway));
     }
 
+    /// <summary>The publisher pauses, and its next message must not be the one that makes the server look at the account again.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task FullAccount_StoresTheFirstMessageAfterItHasGotRoom(bool isByReload)
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, OneAccount(directory, "jetstream { max_file: 100000 }"));
+        using var client = await LogInAsync(server.Port, "one");
+        var large = new string('x', 60_000);
+        await AskAsync(client, "$JS.API.STREAM.CREATE.A", """{"name":"A"}""");
+        Assert.Equal("A", await AskAsync(client, "A", large));
+        Assert.StartsWith("A: 10002", await AskAsync(client, "A", large), StringComparison.Ordinal);
+        await Task.Delay(TimeSpan.FromSeconds(2.5), TestContext.Current.CancellationToken);
+
+        await (isByReload ? server.ReloadAsync(OneAccount(directory, "jetstream { max_file: 1MB }")) : AskAsync(client, "$JS.API.STREAM.PURGE.A"));
+        await Task.Delay(TimeSpan.FromSeconds(3), TestContext.Current.CancellationToken);
+
+        Assert.Equal("A", await AskAsync(client, "A", large));
+    }
+
+    [Fact]
+    public async Task AccountThatHasLostJetStream_StoresNothing_AndKeepsItsStreams()
+    {
+        using var directory = new TemporaryDirectory();
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, OneAccount(directory, "jetstream: on"));
+        using var client = await LogInAsync(server.Port, "one");
+        await AskAsync(client, "$JS.API.STREAM.CREATE.A", """{"name":"A"}""");
+        Assert.Equal("A", await AskAsync(client, "A", "first"));
+
+        await server.ReloadAsync(OneAccount(directory, ""));
+        Assert.StartsWith("A: 10039", await AskAsync(client, "A", "refused"), StringComparison.Ordinal);
+
+        await server.ReloadAsync(OneAccount(directory, "jetstream: on"));
+        Assert.Equal("A", await AskAsync(client, "A", "second"));
+        Assert.DoesNotContain(':', await AskAsync(client, "$JS.API.STREAM.MSG.GET.A", """{"seq":1}"""));
+        Assert.Contains("10037", await AskAsync(client, "$JS.API.STREAM.MSG.GET.A", """{"seq":3}"""), StringComparison.Ordinal);
+    }
+
     /// <summary>nats-server has no such limit.</summary>
     [Fact]
     public async Task FastPublisher_IsReadMoreSlowly_AndOthersAreNot()
@@ -53,6 +92,9 @@ public sealed class AccountLimitTests
         await answer;
         Assert.InRange(held.Elapsed, TimeSpan.FromSeconds(0.5), Timeouts.Long);
     }
+
+    private static string OneAccount(TemporaryDirectory directory, string storage) =>
+        $"jetstream {{ store_dir: \"{directory.Path}\" }}\naccounts {{ ONE {{ users: [ {{ user: one, password: p }} ]\n{storage}\n}} }}\n";
 
     private static async Task<List<string>> PlayAsync(ServerKind kind)
     {

@@ -40,6 +40,9 @@ internal sealed partial class StreamPublisher(
     /// <summary>Whether the stream's account has a limit for what it stores.</summary>
     public Func<bool> HasQuota { get; init; } = static () => false;
 
+    /// <summary>Whether the stream's account may no longer use JetStream.</summary>
+    public Func<bool> IsWithdrawn { get; init; } = static () => false;
+
     /// <summary>Null unless the stream is an outbox.</summary>
     public OutboxRetirement? Retirement { get; init; }
 
@@ -246,7 +249,13 @@ internal sealed partial class StreamPublisher(
 
         var rules = _rules;
         var headers = message.Headers.IsEmpty ? default : PublishHeaders.Read(message.Headers);
-        if (!message.Headers.IsEmpty && SenderHeader.Remove(message.Headers) is var own && own.Length < message.Headers.Length)
+        if (!_isOfMqtt && IsWithdrawn())
+        {
+            // As for a full account, a later try may succeed. Devices that are still connected go on saving their sessions.
+            BrokenRuns?.Add(message.ReplyTo);
+            Refuse(message, ApiErrors.NotEnabledForAccount, isFinal: false);
+        }
+        else if (!message.Headers.IsEmpty && SenderHeader.Remove(message.Headers) is var own && own.Length < message.Headers.Length)
         {
             // Before all checks, which must see the headers as they will be stored.
             Take(message with { Headers = own });

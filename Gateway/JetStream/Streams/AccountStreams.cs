@@ -41,6 +41,9 @@ internal sealed class AccountStreams(Account account, StreamCatalog catalog, IGr
     /// <inheritdoc cref="Account.HasJetStream"/>
     public bool AreAllowed => account.HasJetStream;
 
+    /// <summary>Whether the account is configured without JetStream, and so has no limit that would hold its streams. False for an unknown account.</summary>
+    public bool AreWithdrawn => account.Options is { Storage: null };
+
     private TimeSpan ViewTimeout => CallTimes.Of(time).StepTimeout / 20;
 
     /// <summary>Whether a request is for this account's streams: the account may use the JetStream of another account or of a leaf instead.</summary>
