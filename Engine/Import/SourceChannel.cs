@@ -27,6 +27,9 @@ public sealed class SourceChannel
     /// <summary>The last sequence that the store records as used, for a channel with no messages left; 0 if the store does not record it.</summary>
     public ulong LastSequence { get; internal init; }
 
+    /// <summary>Whether the store is a database, where a message counts less against <c>max_bytes</c> than in files.</summary>
+    public bool IsInDatabase { get; internal init; }
+
     /// <summary>Messages from the Raft log, decrypted. A message that is also in the store is read from the store.</summary>
     internal IReadOnlyList<ChannelMessage> Later { get; init; } = [];
 

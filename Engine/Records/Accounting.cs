@@ -8,7 +8,8 @@ namespace Bayou.Records;
 /// </summary>
 public static class Accounting
 {
-    private const int FileOverheadBytes = 8 + 32;
+    /// <summary>The part of that size which the stores of NATS Streaming in a database or in memory do not count.</summary>
+    public const int FileOverheadBytes = 8 + 32;
 
     /// <summary>Bytes that JetStream's file store adds to the parts of each message, and (next constant) to its headers.</summary>
     private const int StreamOverheadBytes = 30;

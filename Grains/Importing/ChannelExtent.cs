@@ -26,7 +26,7 @@ public sealed record ChannelExtent
     /// <summary>Sequences of the messages that lose their reply subject, since it is too long.</summary>
     public IReadOnlyList<ulong> LostReplies { get; init; } = [];
 
-    /// <summary>Accounted size in the new store. Under a key it can exceed the limit by which the range was chosen.</summary>
+    /// <summary>Accounted size in the new store. Under a key, or from a database, it can exceed the limit by which the range was chosen.</summary>
     public required ulong Bytes { get; init; }
 
     /// <summary>Reads the whole channel.</summary>
@@ -37,7 +37,7 @@ public sealed record ChannelExtent
     /// <param name="isEncrypting">Whether the new store has a key.</param>
     public static ChannelExtent Measure(SourceChannel channel, ChannelLimits limits, long now, Action<Damage> report, bool isEncrypting = false)
     {
-        var window = new Window(limits, isEncrypting);
+        var window = new Window(limits, isEncrypting, uncountedBytes: channel.IsInDatabase ? Accounting.FileOverheadBytes : 0u);
         var nameBytes = Encoding.UTF8.GetByteCount(channel.Name);
         foreach (var place in ChannelSlot.AllOf(channel, report))
         {
@@ -53,8 +53,8 @@ public sealed record ChannelExtent
     /// </summary>
     private static ulong LastSentOf(SourceChannel channel) => channel.Subscriptions.Select(subscription => subscription.LastSent).DefaultIfEmpty().Max();
 
-    /// <summary>The newest sequences, as many as the limits allow.</summary>
-    private sealed class Window(ChannelLimits limits, bool isEncrypting)
+    /// <summary>The newest sequences, as many as the limits allow by the old server's count.</summary>
+    private sealed class Window(ChannelLimits limits, bool isEncrypting, uint uncountedBytes)
     {
         private readonly Queue<(long Timestamp, uint Bytes, uint StoredBytes, bool IsMissing)> _places = new();
         private readonly List<ulong> _lostReplies = [];
@@ -67,8 +67,7 @@ public sealed record ChannelExtent
         public void Add(in ChannelSlot place, int nameBytes)
         {
             var message = place.Message;
-            var bytes = Accounting.SizeOf(
-                message.Sequence, message.Timestamp, channelNameBytes: nameBytes, replyToBytes: message.ReplyTo.Length, payloadBytes: message.Data.Length);
+            var bytes = Accounting.SizeOf(message.Sequence, message.Timestamp, nameBytes, message.ReplyTo.Length, message.Data.Length) - uncountedBytes;
             var payloadBytes = message.Data.Length + (isEncrypting && !place.IsMissing ? PayloadCipher.OverheadBytes : 0);
             var storedBytes = Accounting.SizeOf(message.Sequence, message.Timestamp, nameBytes, place.LosesReply ? 0 : message.ReplyTo.Length, payloadBytes);
             _places.Enqueue((message.Timestamp, bytes, storedBytes, place.IsMissing));

@@ -2,6 +2,7 @@ using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Import.RunningServer;
+using Bayou.Records;
 using Bayou.Records.Encryption;
 
 namespace Bayou.Grains.LiveMigration;
@@ -40,10 +41,10 @@ internal static class FinishCheck
             yield return $"The other server has lost messages that are here, and what came to it since is not copied, in {Name(ahead)}.";
         }
 
-        if (Find((here, there) => here.FirstSequence > there.FirstSeq && IsOverfilledByKey(there, options)) is { Count: > 0 } overfilled)
+        if (Find((here, there) => here.FirstSequence > there.FirstSeq && ExceedsLimits(there, options)) is { Count: > 0 } overfilled)
         {
-            yield return $"Encrypted messages are larger, so max_bytes has dropped some that the other server still has, in {Name(overfilled)}. "
-                + "Raise it here, and delete these copies to have them made again.";
+            yield return $"max_bytes or max_msgs has dropped messages that the other server still has, in {Name(overfilled)}. Messages can count more "
+                + "bytes here. Raise the limit here, and delete these copies to have them made again.";
         }
 
         List<string> Find(Func<ChannelStats, MonitoredChannel, bool> compare) =>
@@ -59,7 +60,13 @@ internal static class FinishCheck
     public static string Name(IReadOnlyList<string> all) =>
         string.Join(", ", all.Take(MaxNamed)) + (all.Count > MaxNamed ? $" and {all.Count - MaxNamed} more" : "");
 
-    /// <summary>Tells this loss from that by age, which the two servers apply at different moments. The length of a payload may take two more bytes.</summary>
-    private static bool IsOverfilledByKey(MonitoredChannel there, StreamingOptions options) => options.EncryptionKey.Length > 0
-        && ChannelLimitsResolver.Resolve(options, there.Name).AreExceededBy(messages: 0, there.Bytes + ((ulong)there.Msgs * (PayloadCipher.OverheadBytes + 2)));
+    /// <summary>
+    /// Tells this loss from that by age, which the two servers apply at different moments. The other server may have a store that counts no overhead, and the
+    /// length of an encrypted payload may take two more bytes.
+    /// </summary>
+    private static bool ExceedsLimits(MonitoredChannel there, StreamingOptions options)
+    {
+        var growth = Accounting.FileOverheadBytes + (options.EncryptionKey.Length > 0 ? PayloadCipher.OverheadBytes + 2 : 0);
+        return ChannelLimitsResolver.Resolve(options, there.Name).AreExceededBy(there.Msgs, there.Bytes + (ulong)(there.Msgs * growth));
+    }
 }

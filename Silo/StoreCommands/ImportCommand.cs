@@ -107,7 +107,8 @@ internal static class ImportCommand
         : plan.Damage.Count > 0 && !import.SkipDamaged
             ? $"The store is damaged in {plan.Damage.Count} places. Import what can be read with --skip-damaged, or mend it first."
         : plan.Overfilled.Count > 0
-            ? "Encrypted messages are larger, so channels would drop their oldest. Raise max_bytes in the configuration first: "
+            ? "Messages count more bytes here if they are encrypted or come from a database, so channels would drop their oldest. "
+                + "Raise max_bytes in the configuration first: "
                 + $"{string.Join(", ", plan.Overfilled.Select(static one => $"to {one.NeededBytes} for {one.Channel}"))}."
         : null;
 

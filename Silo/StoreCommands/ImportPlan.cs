@@ -23,7 +23,7 @@ internal sealed class ImportPlan
     /// <summary>Damage that was found.</summary>
     public IReadOnlyList<Damage> Damage { get; }
 
-    /// <summary>The channels that encryption makes larger than their <c>max_bytes</c>, each with a limit that is enough.</summary>
+    /// <summary>The channels that count more here than their <c>max_bytes</c>, each with a limit that is enough.</summary>
     public IReadOnlyList<(string Channel, ulong NeededBytes)> Overfilled { get; private init; } = [];
 
     /// <param name="open">Opens the source; takes a callback for damage.</param>

@@ -92,6 +92,7 @@ internal sealed partial class SqlStore
                 tally)
             {
                 LastSequence = channel.Last,
+                IsInDatabase = true,
             }),
         ];
     }

@@ -61,6 +61,28 @@ public sealed class ImportTests : IDisposable
         await RequireServedAsync(store, configuration, target);
     }
 
+    /// <summary>The old server counts 2,414 bytes for the 40 messages of foo in a database, and would count 40 more for each in files.</summary>
+    [Fact, Trait("Stage", "long")]
+    public async Task Full_channel_in_a_database_is_refused_with_a_limit_that_keeps_its_messages()
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; the import of a SQL store is not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        await database.LoadAsync(SampleStore.Open("postgres").Dump);
+
+        var refusal = await ImportAsync(2414);
+        Assert.Equal(Refused, refusal.ExitCode);
+        Assert.Contains("to 4014 for foo.", refusal.Error, StringComparison.Ordinal);
+        Assert.Matches(@"\nfoo +1 +40 +40 +4014 ", (await ImportAsync(4014)).Output);
+
+        async Task<ImportProcess> ImportAsync(int maxBytes)
+        {
+            var configuration = _directory.File("full.conf");
+            await File.WriteAllTextAsync(configuration, $"streaming {{ id: sample, store_limits {{ channels {{ foo {{ max_bytes: {maxBytes} }} }} }} }}");
+            var source = $"host=127.0.0.1 port={database.Port} user=postgres dbname=postgres sslmode=disable";
+            return await ImportProcess.RunAsync(key: null, ["--from-sql", source, "-sc", configuration, "-st", "file", "-dir", Target]);
+        }
+    }
+
     [Fact]
     public async Task Server_refuses_to_start_on_a_nats_streaming_store_and_suggests_the_import()
     {

@@ -32,15 +32,20 @@ public sealed class FinishCheckTests
     public void MessagesThatHaveExpired_AreNotWaitedFor() =>
         Assert.Empty(Find(new SourceState { Channels = [new MonitoredChannel { Name = "a", LastSeq = 7 }] }, last: 0));
 
+    /// <summary>An old server with a database, or with its messages in memory, counts 40 bytes less for each.</summary>
     [Theory]
     [InlineData("key", 150, 2, true)]
     [InlineData("key", 150, 1, false)]
     [InlineData("key", 1000, 2, false)]
-    [InlineData("", 150, 2, false)]
-    public void OldestMessagesThatEncryptionHasPushedOut_AreAnObstacle(string key, long maxBytes, ulong first, bool isObstacle)
+    [InlineData("key", 250, 2, true)]
+    [InlineData("", 150, 2, true)]
+    [InlineData("", 150, 1, false)]
+    [InlineData("", 184, 2, false)]
+    [InlineData("", 1000, 2, true, 1)]
+    public void OldestMessagesThatALimitHasPushedOut_AreAnObstacle(string key, long maxBytes, ulong first, bool isObstacle, int maxMessages = 2)
     {
         var source = new SourceState { Channels = [new MonitoredChannel { Name = "a", FirstSeq = 1, LastSeq = 2, Msgs = 2, Bytes = 104 }] };
-        var options = new StreamingOptions { EncryptionKey = key, Limits = new ChannelLimits { MaxBytes = maxBytes } };
+        var options = new StreamingOptions { EncryptionKey = key, Limits = new ChannelLimits { MaxBytes = maxBytes, MaxMessages = maxMessages } };
         Assert.Equal(isObstacle, FinishCheck.FindObstacles([new ChannelStats("a", 1, 93, first, 2, 0, [])], [], source, options).Any());
     }
 
