@@ -190,6 +190,8 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             return (given, "the account has no JetStream on this server");
         }
 
+        given = given.Name == ServerStreams.MqttRetained ? ImportedSettings.AdaptToMqtt(given.Name, given) : given;
+
         // Updates can give a stream what a new one must not have: a seal, and the flag that a promoted mirror keeps.
         var requested = given with
         {

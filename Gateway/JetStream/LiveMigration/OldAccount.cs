@@ -81,7 +81,7 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
     {
         var origins = await new OldOrigins(account, api, ListConsumersAsync).ReadAsync(stream, all, end);
         var consumers = (await ListConsumersAsync(stream, end)).Select(static info => (Info: info, Config: MovingStreams.ReadConsumer(info)))
-            .Where(consumer => Lasts(consumer.Config) && !IsOfLocalCopy(consumer.Config, stream, all)).ToList();
+            .Where(consumer => Lasts(consumer.Config) && !IsOfMqttServer(stream, consumer.Info) && !IsOfLocalCopy(consumer.Config, stream, all)).ToList();
 
         // The reader of a consumer that a mirror or source names is the old server itself.
         var named = all.Values.Where(copy => copy?.Origins.Contains(stream.Name) == true)
@@ -103,6 +103,10 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
     /// <summary>Whether a consumer is worth copying. Clients recreate their ordered consumers and watchers themselves.</summary>
     private static bool Lasts(ConsumerConfig config) => !SettingsCodec.IsVolatile(config);
+
+    /// <summary>Whether a nats-server follows its retained messages by this consumer, which it does for as long as it runs.</summary>
+    private static bool IsOfMqttServer(OldStream stream, RemoteConsumer consumer) =>
+        stream.Name == ServerStreams.MqttRetained && consumer.Name.StartsWith($"{ServerStreams.MqttRetained}_", StringComparison.Ordinal);
 
     /// <summary>Whether acknowledged messages may be delivered again, since only the ack floor can be read. A work queue has removed those above it.</summary>
     private static bool Repeats(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>

@@ -99,7 +99,7 @@ public static class ImportedSettings
         : config.Metadata!.GetValueOrDefault("_nats.src.stream") ?? config.Metadata!.GetValueOrDefault("_nats.mirror.stream");
 
     /// <summary>The stream of retained messages stays in use, so it gets the settings with which Bayou would have created it.</summary>
-    private static StreamConfig AdaptToMqtt(string name, StreamConfig config) => name switch
+    internal static StreamConfig AdaptToMqtt(string name, StreamConfig config) => name switch
     {
         ServerStreams.MqttRetained => config with { AllowDirect = true, AllowTtl = true },
         "$MQTT_sess" => config with { Description = FormerSessions },

@@ -35,6 +35,12 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Loca
     /// <summary>Returns the number of sessions that were moved.</summary>
     public async Task<int> MoveAsync()
     {
+        // The old server still changes these sessions, and the consumers that show their messages come only with the finish.
+        if (MqttStreams.FormerNames.Any(name => open(name)?.Settings.Phase == StreamPhase.Migrating))
+        {
+            return 0;
+        }
+
         var (count, messages) = (0, open(MessagesName));
         await DrainAsync(open(StreamName), async stored =>
         {
@@ -61,7 +67,7 @@ internal sealed class NatsServerSessions(AccountStores stores, Func<string, Loca
             return;
         }
 
-        foreach (var name in (string[])[MessagesName, IncomingName, ReleasesName, StreamName])
+        foreach (var name in MqttStreams.FormerNames)
         {
             // Another server may have been quicker.
             if (JsonNode.Parse(await api.RequestAsync($"STREAM.DELETE.{name}", []))?["error"] is { } error && (int?)error["code"] != 404)
