@@ -26,4 +26,8 @@ public static class OriginGroups
 
     /// <summary>Whether this is such a mark of a copy that has not met its origin since.</summary>
     public static bool IsForgotten(SourceOffset? mark) => mark is { Sequence: Restored, Source: { } key } && key.EndsWith(Suffix, StringComparison.Ordinal);
+
+    /// <summary>Whether a key is that of a position, and not of a mark, in an origin that is not <see cref="Lost"/>.</summary>
+    public static bool IsKnownPosition(string key, SourceOffset[] saved) =>
+        !key.Contains('\n', StringComparison.Ordinal) && !saved.Contains(new SourceOffset($"{key}\ncreated", (ulong)Lost.Created));
 }

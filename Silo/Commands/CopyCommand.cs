@@ -107,6 +107,7 @@ internal sealed class CopyCommand(MessagingConsole console)
         config["storage"] = "file";
         backup.Position = 0;
         await target.RestoreAsync(name, config, saved["state"]!, backup, cancellation);
+        await RequirePositionsAsync(name, source, target, cancellation);
 
         // The limits and origins of the new stream act at once, so the counts may differ. A lower last sequence is always an error.
         var restored = await target.AskAsync($"STREAM.INFO.{name}", body: null, cancellation);
@@ -117,6 +118,25 @@ internal sealed class CopyCommand(MessagingConsole console)
         string Count(string field) => ((ulong?)restored["state"]![field] ?? 0, (ulong?)saved["state"]![field] ?? 0) is var (there, here) && there == here
             ? $"{there}"
             : $"{there} of {here}";
+    }
+
+    /// <summary>nats-server starts a consumer with memory storage where its settings say, which for some is the present end of the stream.</summary>
+    private static async Task RequirePositionsAsync(string stream, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
+    {
+        foreach (var consumer in await source.ListConsumersAsync(stream, cancellation))
+        {
+            var (name, config) = ((string)consumer["name"]!, consumer["config"]!);
+
+            // Clients create their ordered consumers and watchers again.
+            var lasts = config["durable_name"] is not null || (string?)config["ack_policy"] != "none";
+            if (lasts && (bool?)config["mem_storage"] == true && (string?)config["deliver_policy"] is "new" or "last" or "last_per_subject"
+                && OwedTo(consumer) is > 0 and var owed && OwedTo(await target.AskAsync($"CONSUMER.INFO.{stream}.{name}", body: null, cancellation)) < owed)
+            {
+                throw new IOException($"consumer {name} has memory storage, and would pass over messages there: let it finish its {owed} first, or delete it");
+            }
+        }
+
+        static ulong OwedTo(JsonNode consumer) => ((ulong?)consumer["num_pending"] ?? 0) + ((ulong?)consumer["num_ack_pending"] ?? 0);
     }
 
     private static ulong LastOf(JsonNode info) => (ulong)info["state"]!["last_seq"]!;

@@ -16,16 +16,11 @@ internal sealed class StreamTransfer(NatsConnection nats, TimeSpan? timeout)
 
     private TimeSpan Timeout => timeout ?? DefaultTimeout;
 
-    public async Task<string[]> ListAsync(CancellationToken cancellation)
-    {
-        List<string> names = [];
-        while ((await AskAsync("STREAM.NAMES", new JsonObject { ["offset"] = names.Count }, cancellation))["streams"] is JsonArray { Count: > 0 } page)
-        {
-            names.AddRange(page.Select(static name => (string)name!));
-        }
+    public async Task<string[]> ListAsync(CancellationToken cancellation) =>
+        [.. (await ReadPagesAsync("STREAM.NAMES", "streams", cancellation)).Select(static name => (string)name!)];
 
-        return [.. names];
-    }
+    public Task<List<JsonNode>> ListConsumersAsync(string stream, CancellationToken cancellation) =>
+        ReadPagesAsync($"CONSUMER.LIST.{stream}", "consumers", cancellation);
 
     public Task<JsonNode> AskAsync(string request, JsonNode? body, CancellationToken cancellation) =>
         RequestAsync($"$JS.API.{request}", body is null ? [] : Encoding.UTF8.GetBytes(body.ToJsonString()), Timeout, cancellation);
@@ -63,6 +58,17 @@ internal sealed class StreamTransfer(NatsConnection nats, TimeSpan? timeout)
             length = await backup.ReadAsync(chunk, cancellation);
             await RequestAsync((string)begun["deliver_subject"]!, chunk[..length], length > 0 ? Timeout : timeout ?? UnpackTimeout, cancellation);
         }
+    }
+
+    private async Task<List<JsonNode>> ReadPagesAsync(string request, string field, CancellationToken cancellation)
+    {
+        List<JsonNode> items = [];
+        while ((await AskAsync(request, new JsonObject { ["offset"] = items.Count }, cancellation))[field] is JsonArray { Count: > 0 } page)
+        {
+            items.AddRange(page.Select(static item => item!));
+        }
+
+        return items;
     }
 
     /// <summary>An answer without a body, as for a chunk, is an empty object.</summary>

@@ -14,9 +14,27 @@ namespace Bayou.Import.JetStream;
 /// <param name="Positions">By the keys of the sources, as far as the header of a copied message has them.</param>
 public sealed record SavedSources(ulong Next, IReadOnlyDictionary<string, (ulong Sequence, string Identity)> Positions)
 {
-    private const string File = "sources.db";
+    public const string File = "sources.db";
 
     private static readonly SavedSources None = new(0, new Dictionary<string, (ulong, string)>(StringComparer.Ordinal));
+
+    /// <summary>Makes such a file, without identities.</summary>
+    public static byte[] Write(ulong next, IReadOnlyList<(string Key, ulong Sequence)> positions)
+    {
+        using var bytes = new MemoryStream();
+        using var writer = new BinaryWriter(bytes);
+        writer.Write((byte)1);
+        writer.Write((ulong)positions.Count);
+        writer.Write(next);
+        foreach (var (key, sequence) in positions)
+        {
+            writer.Write(key);
+            writer.Write7BitEncodedInt64((long)sequence);
+            writer.Write(string.Empty);
+        }
+
+        return bytes.ToArray();
+    }
 
     /// <summary>Reads the file in the folder of a stream. Without one, or with one that a crash has cut short, there are no positions.</summary>
     internal static SavedSources Read(NatsFolder folder, Action<Damage> report)

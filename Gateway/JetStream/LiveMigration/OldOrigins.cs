@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
@@ -50,7 +51,7 @@ internal sealed class OldOrigins(string account, RemoteApi api, Func<OldStream, 
 
                 if (config.Mirror is null && origin.State.Last >= Math.Max(1, source.StartSequence) && origin.State.LastTimestamp >= source.StartTime)
                 {
-                    var position = info is null ? 0 : FindPosition(info, config, source, origin, floor);
+                    var position = info is null ? 0 : await FindPositionAsync(info, config, source, origin, floor, end);
                     positions.AddRange(position > 0 ? [new SourceOffset(key, position)] : []);
                     unplaced.AddRange(position == 0 && stream.State.Messages < stream.State.Last ? [source.Name] : []);
                 }
@@ -64,28 +65,6 @@ internal sealed class OldOrigins(string account, RemoteApi api, Func<OldStream, 
     private static bool IsNewer(OldStream origin, OldStream copy) =>
         copy.State.LastTimestamp is > 0 and var copied && origin.Created > copied && (origin.State.Messages == 0 || origin.FirstTimestamp > copied);
 
-    /// <summary>
-    /// The position that the old server reports or, if a source has caught up, the end of its origin; 0 if it is not known. The lag leaves out a message that
-    /// was refused, and those behind it, so it only counts for a stream that would have taken any. Nor does it grow while a consumer is paused. So where there
-    /// is a <paramref name="floor"/>, the guess ends at it: the origin removes what lies between the two.
-    /// </summary>
-    private static ulong FindPosition(RemoteStream info, StreamConfig config, StreamSource source, OldStream origin, ulong? floor)
-    {
-        var namesakes = info.Sources.Where(one => one.Name == source.Name && one.External is null).ToList();
-        if (namesakes.Where(one => AreSame(FiltersOf(one), source.Filters)).Min(static one => (ulong?)one.Sequence) is > 0 and ulong reported)
-        {
-            return reported <= origin.State.Last ? reported : 0;
-        }
-
-        // Without a filter, a newer message in the origin shows any refusal, also one for the limit of the account.
-        var lead = origin.State.LastTimestamp - Math.Max(0, UnixTime.ToNanoseconds(info.State.LastTime));
-        var mayBeRefused = (lead > 0 && (config.MaxMessageBytes > 0 || config.Sealed)) || (lead > MaxSkewNanoseconds && AreSame(source.Filters, []));
-        return namesakes.Count > 0 && namesakes.TrueForAll(static one => one is { Lag: 0, Active: >= 0, Error: null })
-            && !mayBeRefused && !MayBeFull(config, info.State.Messages, info.State.Bytes)
-                ? Math.Min(origin.State.Last, floor ?? ulong.MaxValue)
-                : 0;
-    }
-
     private static bool MayBeFull(StreamConfig config, ulong messages, ulong bytes) => config.Discard == DiscardPolicy.New && messages > 0
         && ((config.MaxMessages > 0 && messages >= (ulong)config.MaxMessages)
             || (config.MaxBytes > 0 && config.MaxBytes - long.CreateSaturating(bytes) < MaxMessageBytes)
@@ -96,6 +75,46 @@ internal sealed class OldOrigins(string account, RemoteApi api, Func<OldStream, 
 
     private static bool AreSame(IEnumerable<string> filters, IEnumerable<string> others) =>
         filters.Except(["", ">"], StringComparer.Ordinal).ToHashSet(StringComparer.Ordinal).SetEquals(others.Except(["", ">"], StringComparer.Ordinal));
+
+    /// <summary>
+    /// The position that the old server reports or, if a source has caught up, the end of its origin; 0 if it is not known. The lag leaves out a message that
+    /// was refused, and those behind it, so it only counts for a stream that would have taken any. Nor does it grow while a consumer is paused. So where there
+    /// is a <paramref name="floor"/>, the guess ends at it: the origin removes what lies between the two.
+    /// </summary>
+    private async Task<ulong> FindPositionAsync(
+        RemoteStream info, StreamConfig config, StreamSource source, OldStream origin, ulong? floor, CancellationToken end)
+    {
+        var namesakes = info.Sources.Where(one => one.Name == source.Name && one.External is null).ToList();
+        if (namesakes.Where(one => AreSame(FiltersOf(one), source.Filters)).Min(static one => (ulong?)one.Sequence) is > 0 and ulong reported)
+        {
+            return reported <= origin.State.Last ? reported : 0;
+        }
+
+        // A newer message in the origin shows any refusal, also one for the limit of the account, if the source selects it.
+        var copied = Math.Max(0, UnixTime.ToNanoseconds(info.State.LastTime));
+        var lead = origin.State.LastTimestamp - copied;
+        var mayBeRefused = (lead > 0 && (config.MaxMessageBytes > 0 || config.Sealed))
+            || (lead > MaxSkewNanoseconds && (AreSame(source.Filters, []) || await SelectsNewerAsync(source, copied + MaxSkewNanoseconds, end)));
+        return namesakes.Count > 0 && namesakes.TrueForAll(static one => one is { Lag: 0, Active: >= 0, Error: null })
+            && !mayBeRefused && !MayBeFull(config, info.State.Messages, info.State.Bytes)
+                ? Math.Min(origin.State.Last, floor ?? ulong.MaxValue)
+                : 0;
+    }
+
+    /// <summary>Whether an origin has a message that is newer than a time and matches one of the source's filters.</summary>
+    private async Task<bool> SelectsNewerAsync(StreamSource source, long time, CancellationToken end)
+    {
+        foreach (var filter in source.Filters)
+        {
+            var answer = await api.AskAsync<RemoteGet>($"STREAM.MSG.GET.{source.Name}", $$"""{"last_by_subj":"{{JsonEncodedText.Encode(filter)}}"}""", end);
+            if (answer.Error?.ErrorCode != ApiErrors.NoMessageFound.ErrorCode && RemoteApi.Require(answer).Message?.ToStored().Timestamp > time)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>The figures of a stream with sources; null if it has got messages since it was listed, which the copy may lack.</summary>
     private async Task<RemoteStream?> InspectAsync(OldStream stream, StreamConfig config, CancellationToken end)

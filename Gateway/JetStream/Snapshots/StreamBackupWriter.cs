@@ -4,7 +4,10 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Import.Blocks;
+using Bayou.Import.JetStream;
 
 namespace Bayou.Gateway.JetStream.Snapshots;
 
@@ -22,6 +25,7 @@ internal sealed class StreamBackupWriter : IDisposable
 
     private readonly string _stream;
     private readonly bool _keepsAcknowledged;
+    private readonly bool _hasSources;
     private readonly MemoryStream _files = new();
     private readonly TarWriter _tar;
     private readonly MemoryStream _block = new();
@@ -29,10 +33,14 @@ internal sealed class StreamBackupWriter : IDisposable
     private int _idsCount;
     private HighwayHash _hash;
 
+    /// <summary>The last message whose header names the identity of its origin, as nats-server writes it from 2.15 on; 0 for none.</summary>
+    private ulong _lastIdentified;
+
     public StreamBackupWriter(StreamInfo stream)
     {
         _stream = stream.Config.Name;
         _keepsAcknowledged = stream.Config.Retention == RetentionPolicy.Limits;
+        _hasSources = stream.Config.Mirror is null && stream.Config.Origins.Any();
         _tar = new TarWriter(_files, TarEntryFormat.Pax, leaveOpen: true);
         _hash = BlockRecord.HashOf(_stream, _blockCount);
         Output.Write(S2Format.Start);
@@ -45,6 +53,11 @@ internal sealed class StreamBackupWriter : IDisposable
     public void Add(StoredMessage message)
     {
         NatsBlockFormat.Write(_block, message, _hash);
+        if (_hasSources && HeaderBlock.FindText(message.Headers, "Nats-Stream-Source"u8).AsSpan().Count(' ') >= 5)
+        {
+            _lastIdentified = message.Sequence;
+        }
+
         if (_block.Length >= TargetBytes)
         {
             EndBlock();
@@ -79,7 +92,19 @@ internal sealed class StreamBackupWriter : IDisposable
 
     public void Add(ArchivedChannel channel) => Add(ArchivedChannel.File, ApiJson.Write(channel));
 
-    public void Add(ArchivedMemory memory) => Add(ArchivedMemory.File, ApiJson.Write(memory));
+    /// <summary>
+    /// Called after the messages. The identity of an origin is a hash of its creation time, whose last two digits are lost here. So nats-server would take it
+    /// for a new stream and copy all of it again, unless it gets positions without identities. An origin that is lost keeps the identity in its headers.
+    /// </summary>
+    public void Add(ArchivedMemory memory)
+    {
+        Add(ArchivedMemory.File, ApiJson.Write(memory));
+        if (_lastIdentified > 0)
+        {
+            var positions = memory.Sources.Where(place => place.Sequence > 0 && OriginGroups.IsKnownPosition(place.Source, memory.Sources));
+            Add(SavedSources.File, SavedSources.Write(_lastIdentified + 1, [.. positions.Select(static place => (place.Source, place.Sequence))]));
+        }
+    }
 
     public void Add(ArchivedIds ids) => Add(string.Create(CultureInfo.InvariantCulture, $"{ArchivedIds.Folder}{++_idsCount}.json"), ApiJson.Write(ids));
 

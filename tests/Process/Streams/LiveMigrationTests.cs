@@ -248,6 +248,75 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         await here.ExpectAsync("LATER", "6");
     }
 
+    /// <summary>Nor does it show a lag if the account has no room for the last message that a filter selects.</summary>
+    [Fact]
+    public async Task Source_with_a_filter_goes_on_at_the_message_that_its_account_had_no_room_for()
+    {
+        var old = await _servers.StartAsync(NatsServer, "accounts { A { jetstream { max_file: 2000 }, users: [ { user: a, password: a } ] } }");
+        var there = await _servers.ConnectAsync(old, "a");
+        await FillAsync(there, "IN", "\"storage\":\"memory\",", 1, 1);
+        await there.PublishAsync("IN.y", "2");
+        await there.PutCopyAsync("X", "\"sources\":[{\"name\":\"IN\",\"filter_subject\":\"IN.x\"}],");
+        await there.PutCopyAsync("Y", "\"sources\":[{\"name\":\"IN\",\"filter_subject\":\"IN.y\"}],");
+        await there.ExpectAsync("X", "1");
+        await there.ExpectAsync("Y", "2");
+        var server = await _servers.StartAsync(BayouServer, Accounts + MirrorOf("accounts { A { user: a, password: a } }", old));
+        var here = await _servers.ConnectAsync(server, "a");
+        await ExpectEqualAsync(there, here, "IN", "X", "Y");
+        await there.Connection.AskJetStreamAsync("STREAM.PURGE.Y");
+
+        // This look takes a second, which is as far as clocks may differ.
+        await MirrorAsync(server, "finish", "--dry-run");
+        var large = new string('3', 3000);
+        await there.PublishAsync("IN.x", large);
+        Assert.Equal((0, "Clients publish here from now on. Streams: 3, consumers: 0.\n"), await MirrorAsync(server, "finish"));
+        await here.PublishAsync("IN.y", "4");
+        await here.ExpectAsync("X", $"1 {large}");
+        await here.ExpectAsync("Y", "4");
+    }
+
+    /// <summary>From 2.15 on, the header of a copied message has a hash of its origin's creation time, with more digits than Bayou keeps.</summary>
+    [Fact]
+    public async Task Source_that_has_copied_nothing_here_copies_nothing_again_after_the_way_back()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await FillAsync(there, "IN", "", 1, 2);
+        await there.PutCopyAsync("OUT", "\"sources\":[{\"name\":\"IN\"}],");
+        await there.ExpectAsync("OUT", "1 2");
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        await ExpectEqualAsync(there, await _servers.ConnectAsync(server), "IN", "OUT");
+        Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
+
+        var again = await _servers.StartAsync(NatsServer, "");
+        Assert.Equal(0, (await CopyAsync(server, again)).ExitCode);
+        var back = await _servers.ConnectAsync(again);
+        await back.PublishAsync("IN.x", "3");
+        await back.ExpectAsync("OUT", "1 2 3");
+    }
+
+    /// <summary>nats-server does not restore the position of a consumer with memory storage.</summary>
+    [Fact]
+    public async Task Way_back_fails_for_a_stream_whose_consumer_would_pass_over_messages()
+    {
+        var server = await _servers.StartAsync(BayouServer, "");
+        var here = await _servers.ConnectAsync(server);
+        foreach (var stream in (string[])["DONE", "OWED"])
+        {
+            await here.CreateAsync(stream);
+            await here.PutConsumerAsync(stream, "\"mem_storage\":true,\"deliver_policy\":\"new\",");
+            await PublishAsync(here, stream, 1, 2);
+        }
+
+        await TakeAsync(here, "DONE", acknowledges: [true, true]);
+        await TakeAsync(here, "OWED", acknowledges: [true, false]);
+        var (exitCode, output) = await CopyAsync(server, await _servers.StartAsync(NatsServer, ""));
+        Assert.Equal(1, exitCode);
+        Assert.Contains("OWED: consumer c has memory storage", output, StringComparison.Ordinal);
+        Assert.Contains("copy them again by name: OWED\n", output, StringComparison.Ordinal);
+        Assert.Equal(0, (await CopyAsync(server, await _servers.StartAsync(BayouServer, ""))).ExitCode);
+    }
+
     /// <summary>Older versions show no ack floor before the first ack. The second consumer has passed a gap.</summary>
     [Fact]
     public async Task Consumer_that_began_at_the_last_message_and_has_not_acknowledged_it_goes_on_there()
@@ -364,6 +433,9 @@ public sealed class LiveMigrationTests : IAsyncDisposable
 
     private static Task<(int ExitCode, string Output)> MirrorAsync(ServerProcess server, params string[] words) =>
         Programs.TryAsync([ServerProgram.Path, "mirror", .. words, "--server", server.Monitoring.ToString()]);
+
+    private static Task<(int ExitCode, string Output)> CopyAsync(ServerProcess from, ServerProcess to) =>
+        Programs.TryAsync([ServerProgram.Path, "copy", "--server", $"nats://127.0.0.1:{from.Port}", "--to", $"nats://127.0.0.1:{to.Port}"]);
 
     private static async Task FillAsync(StreamClient client, string stream, string settings, int first, int last)
     {
