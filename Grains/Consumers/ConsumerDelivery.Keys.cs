@@ -37,7 +37,7 @@ internal sealed partial class ConsumerDelivery
 
     /// <summary>Whether a held message is about to be sent.</summary>
     private bool HasHeldToSend =>
-        _order is { } order && (order.IsAwaited || IsSettling || order.TryPeekReady(out _) || (!order.IsFull && order.TryFindInherited(0, out _)));
+        _order is { } order && (order.ShouldSettle || IsSettling || order.TryPeekReady(out _) || (!order.IsFull && order.TryFindInherited(0, out _)));
 
     /// <summary>Ends the delivery, so that one with other settings goes on from the log. Completes when the log has all that this one knows.</summary>
     /// <returns>Whether the log names each pending message that was ever sent, so that the next delivery may <see cref="TrustLog"/>.</returns>

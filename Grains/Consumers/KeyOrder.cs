@@ -54,7 +54,8 @@ internal sealed class KeyOrder(int maxRuns)
     /// <summary>Whether a held message has begun to wait for a finished one since the last <see cref="BeginSettling"/>.</summary>
     public bool IsAwaited { get; private set; }
 
-    public bool ShouldSettle => IsAwaited || _finished.Count >= MaxUnsettled;
+    /// <summary>While no message can be held, a key that is finished and not settled would stop the delivery as a busy one does.</summary>
+    public bool ShouldSettle => IsAwaited || _finished.Count >= (IsFull ? 1 : MaxUnsettled);
 
     /// <summary>Keys that take memory, for tests.</summary>
     internal int KeyCount => _queues.Count;

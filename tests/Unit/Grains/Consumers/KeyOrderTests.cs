@@ -27,6 +27,21 @@ public sealed class KeyOrderTests
         Assert.Equal(2UL, next);
     }
 
+    /// <summary>The next message of the key cannot be held then, so nothing else would ask the log.</summary>
+    [Fact]
+    public void FinishedMessage_IsSettledWhileNoMoreCanBeHeld()
+    {
+        var order = new KeyOrder(maxRuns: 1);
+        order.Start(1, key: 7, now: 1);
+        order.Start(2, key: 8, now: 1);
+        order.Finish(2);
+        Assert.False(order.ShouldSettle);
+        order.Hold(3, key: 7);
+        Assert.True(order.ShouldSettle);
+        order.Settle(order.BeginSettling());
+        Assert.Equal((false, false), (order.IsBusy(8), order.ShouldSettle));
+    }
+
     [Fact]
     public void MillionMessagesOfOneKey_AreOneRun()
     {

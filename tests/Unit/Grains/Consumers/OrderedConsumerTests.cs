@@ -97,6 +97,20 @@ public sealed class OrderedConsumerTests
         Assert.Equal(0UL, (await consumer.InspectAsync()).PendingCount);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task KeyThatHasGoneOn_IsNotStoppedByAFullOrder(bool isPublishedFirst)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await fixture.PublishAsync(isPublishedFirst ? ["s.a", "s.a", "s.b", "s.b"] : ["s.a", "s.a", "s.b"]);
+        var consumer = await fixture.CreateAsync(Ordered with { MaxHeld = 1 });
+        await ReceiveAsync(fixture, 1, 3);
+        await AckAsync(consumer, 3);
+        await fixture.PublishAsync(isPublishedFirst ? ["s.c"] : ["s.b", "s.c"]);
+        await ReceiveAsync(fixture, 1, 3, 4, 5);
+    }
+
     [Fact]
     public async Task OrderThatIsSwitchedOnAndOff_RepeatsNothingAndLosesNothing()
     {
