@@ -51,6 +51,9 @@ internal sealed partial class ChannelConsumers(
     /// <summary>Notes and expiries come beside the requests, and must not meet the next consumer of the same name.</summary>
     private readonly NameTurns _turns = new();
 
+    /// <summary>Consumers with a change that has failed. A database that was away may still store it, without a change of leader.</summary>
+    private readonly ConcurrentDictionary<string, bool> _doubted = new(StringComparer.Ordinal);
+
     private DeliveryTable<string, ConsumerDelivery>? _table;
     private volatile OrderedNames? _names;
     private int _change;
@@ -184,9 +187,18 @@ internal sealed partial class ChannelConsumers(
             saved = services.Level.InForce >= FormatLevels.KeysAndLetters ? saved : null;
         }
 
-        var created = saved is null
-            ? await Table.CreateAsync(settings.Name, () => CreateAsync(settings with { StartProgress = null, Replaces = null }))
-            : await RestoreAsync(saved);
+        ConsumerDelivery created;
+        try
+        {
+            created = saved is null
+                ? await Table.CreateAsync(settings.Name, () => CreateAsync(settings with { StartProgress = null, Replaces = null }))
+                : await RestoreAsync(saved);
+        }
+        catch (ReplicaUnavailableException)
+        {
+            Reopen(settings.Name, delivery: null);
+            throw;
+        }
 
         // Inspect before delivering: clients read from the answer how many messages were pending before the first delivery.
         var stats = await created.InspectAsync();
@@ -545,11 +557,32 @@ internal sealed partial class ChannelConsumers(
     private bool IsRunning(ConsumerDelivery delivery) => _volatile.TryGetValue(delivery.Settings.Name, out var running) && running == delivery;
 
     /// <summary>A change may or may not be in the log, so the consumer starts again from what the log says.</summary>
-    private void Reopen(string name, ConsumerDelivery delivery)
+    private void Reopen(string name, ConsumerDelivery? delivery)
     {
-        delivery.Stop(ReceiverNotice.LeadershipChange);
-        Table.Remove(name);
+        _doubted[name] = true;
+        delivery?.Stop(ReceiverNotice.LeadershipChange);
+
+        // An expiry comes beside the requests, so another failure may have replaced the delivery already.
+        if (delivery is not null && Table.Find(name) == delivery)
+        {
+            Table.Remove(name);
+        }
+
         _ = ResumeAsync(name);
+    }
+
+    /// <summary>Waits until the log shows the outcome of a change that has failed.</summary>
+    private async Task SettleDoubtAsync(string name)
+    {
+        // An empty entry is applied after all that was proposed before.
+        await channel.Replica.ProposeAsync(ReadOnlyMemory<byte>.Empty);
+        if (await NumberOfAsync(name) is null)
+        {
+            Forget(name, await _jobs);
+        }
+
+        ForgetNames();
+        _doubted.TryRemove(name, out _);
     }
 
     /// <summary>Whether a change concerns what a delivery builds from the log when it begins.</summary>
@@ -638,6 +671,11 @@ internal sealed partial class ChannelConsumers(
 
     private async Task<ConsumerDelivery?> OpenAsync(string name)
     {
+        if (_doubted.ContainsKey(name))
+        {
+            await SettleDoubtAsync(name);
+        }
+
         var (state, record, number) = await channel.QueryAsync(machine =>
             machine.FindConsumer(name) is { } found
                 ? (SubscriptionSnapshot.Of(found), found.Consumer, found.Number)
@@ -716,15 +754,28 @@ internal sealed partial class ChannelConsumers(
     {
         if (await NumberOfAsync(name) is { } number)
         {
-            await channel.ProposeAsync(new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = number } });
+            try
+            {
+                await channel.ProposeAsync(new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = number } });
+            }
+            catch
+            {
+                Reopen(name, delivery);
+                throw;
+            }
         }
 
         delivery.Stop(ReceiverNotice.ConsumerDeleted);
         Table.Remove(name);
+        Forget(name, delivery.Jobs);
+        ForgetNames();
+    }
+
+    private void Forget(string name, JobsInHand? jobs)
+    {
         _volatile.TryRemove(name, out _);
         channel.Removals.NoteVolatile(name, filters: null);
-        delivery.Jobs?.Forget(name);
-        ForgetNames();
+        jobs?.Forget(name);
     }
 
     private async Task EndAbandonedAsync(ConsumerSettings settings)
