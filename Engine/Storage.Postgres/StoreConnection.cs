@@ -68,10 +68,11 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     private const string BeWriter = "SET application_name = 'bayou writer'";
 
     /// <summary>Connects. From then on no earlier connection of any server can commit, so the last committed transaction is known.</summary>
+    /// <param name="newest">Lists the newest message of each channel, for a database that has gone back.</param>
     /// <returns>The number of the last transaction that was committed.</returns>
     /// <exception cref="StoreInUseException">Another server has taken over.</exception>
     /// <exception cref="StoreRolledBackException">The database has gone back to a state from before this server owned the store.</exception>
-    public long Attach()
+    public long Attach(Func<IEnumerable<(GroupId Group, ulong Sequence)>> newest)
     {
         Detach();
         var connection = database.OpenConnection();
@@ -85,7 +86,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
             if (take.ExecuteScalar() is not long committed)
             {
                 RequireTrue(connection, "SELECT count(*) > 0 FROM Owner");
-                throw Execute(connection, new Statement(Disown, epoch)) == 0 ? Lost() : new StoreRolledBackException(
+                throw !TryDisown(connection, newest()) ? Lost() : new StoreRolledBackException(
                     "The database has gone back to a state from before this server had the store, as when a standby takes over that lacked the last commits. "
                         + "The server starts anew on what is there, and says what may be missing");
             }
@@ -124,12 +125,8 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     /// <summary>Records for the next start how many messages the database has lost at the end of each channel.</summary>
     /// <param name="newest">The newest message of each channel.</param>
     /// <param name="number">The last transaction that the database has.</param>
-    public void Report(IEnumerable<(GroupId Group, ulong Sequence)> newest, long number) => Run(
-    [
-        .. newest.Select(static channel => new Statement(NoteLoss, (long)channel.Group.Value, (long)channel.Sequence)),
-        new Statement(NoteAnyLoss, (long)GroupId.Metadata.Value),
-        Advance(number),
-    ]);
+    public void Report(IEnumerable<(GroupId Group, ulong Sequence)> newest, long number) =>
+        Run([.. newest.Select(ToLoss), new Statement(NoteAnyLoss, (long)GroupId.Metadata.Value), Advance(number)]);
 
     /// <summary>Writes everything in one transaction, which is durable on return.</summary>
     public void Commit(StoreBatch batch)
@@ -179,6 +176,25 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         {
             throw StoreTables.Incomplete();
         }
+    }
+
+    /// <summary>Marks a database of an earlier epoch, with the messages that it lacks; false if it has this epoch or a later one.</summary>
+    private bool TryDisown(NpgsqlConnection connection, IEnumerable<(GroupId Group, ulong Sequence)> newest)
+    {
+        // One transaction: the next owner must not begin with its estimate alone, which an old dump exceeds.
+        using var transaction = connection.BeginTransaction();
+        if (Execute(connection, new Statement(Disown, epoch)) == 0)
+        {
+            return false;
+        }
+
+        foreach (var channel in newest)
+        {
+            Execute(connection, ToLoss(channel));
+        }
+
+        transaction.Commit();
+        return true;
     }
 
     private void RequireCertainty()
@@ -239,6 +255,8 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
 
         copy.Complete();
     }
+
+    private static Statement ToLoss((GroupId Group, ulong Sequence) newest) => new(NoteLoss, (long)newest.Group.Value, (long)newest.Sequence);
 
     private static Statement ToInsert(MessageRow row) => new(
         "INSERT INTO MessageBatch (GroupId, LastSequence, FirstSequence, StoredAt, LogIndex, Term, Data) VALUES ($1, $2, $3, $4, $5, $6, $7)",

@@ -8,6 +8,9 @@ namespace Bayou.Storage.Postgres;
 /// </summary>
 public sealed class StoreWatch : IDisposable
 {
+    /// <summary>Heartbeats are not synced, and a crash of the database can lose so many at the longest <c>wal_writer_delay</c>.</summary>
+    private const int MaxLostBeats = 60;
+
     /// <summary>Silence after which an owner counts as gone. A live owner writes, or sends a heartbeat, six times in this period.</summary>
     public static readonly TimeSpan Silence = TimeSpan.FromSeconds(3);
 
@@ -25,6 +28,10 @@ public sealed class StoreWatch : IDisposable
     private readonly TimeProvider _time;
     private readonly DatabaseOutage _outage;
     private (long Epoch, long Batch)? _seen;
+
+    /// <summary>The last value of <see cref="_seen"/>, which outlasts an outage.</summary>
+    private (long Epoch, long Batch) _last;
+
     private long _seenAt;
     private long? _absentSince;
 
@@ -45,7 +52,7 @@ public sealed class StoreWatch : IDisposable
     /// <summary>Epoch of the owner that was seen last.</summary>
     internal long Epoch => _seen?.Epoch ?? 0;
 
-    /// <summary>Whether a restore was seen, and no owner's session since. The owner's row is that of the dump then, and messages may be missing.</summary>
+    /// <summary>Whether a restore was seen, and no owner's write since. The owner's row is that of the dump then, and messages may be missing.</summary>
     internal bool IsRestored { get; private set; }
 
     /// <summary>Name that the owning server gives itself; empty if the store never had an owner.</summary>
@@ -125,6 +132,11 @@ public sealed class StoreWatch : IDisposable
         var now = _time.GetTimestamp();
         var seen = (owner.GetInt64(0), owner.GetInt64(1));
         Owner = owner.GetString(2);
+
+        // A restore in one transaction shows only in a row that has gone back. Its session may still be there, so only a write proves an owner after that.
+        var hasGoneBack = seen.CompareTo((_last.Epoch, _last.Batch - (_seen is null ? MaxLostBeats : 0))) < 0;
+        var hasWritten = _seen is { } before && seen.CompareTo(before) > 0;
+        (_last, IsRestored) = (seen, hasGoneBack || (IsRestored && !(hasWritten && owner.GetBoolean(4))));
         if (_seen?.Epoch != seen.Item1)
         {
             _absentSince = null;
@@ -138,7 +150,6 @@ public sealed class StoreWatch : IDisposable
         }
 
         _absentSince = owner.GetBoolean(4) ? null : _absentSince ?? now;
-        IsRestored &= _absentSince is not null;
 
         // If the database may have lost commits, as after a failover or a restore, only the owner still has them, so it gets longer to reconnect.
         var absence = owner.GetBoolean(6) || IsRestored ? Silence : Absence;

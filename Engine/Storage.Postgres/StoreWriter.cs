@@ -232,7 +232,7 @@ internal sealed class StoreWriter : IDisposable
     {
         try
         {
-            _connection.Attach();
+            _connection.Attach(NewestMessages);
             return true;
         }
         catch (Exception exception) when (DatabaseAwayException.IsCauseOf(exception))
@@ -245,7 +245,7 @@ internal sealed class StoreWriter : IDisposable
     /// <summary>Connects, and rewrites confirmed transactions that the database has lost. Returns the last transaction that it had before that.</summary>
     private long Attach()
     {
-        var last = _connection.Attach();
+        var last = _connection.Attach(NewestMessages);
         if (!_committed.Covers(last))
         {
             _connection.Report(NewestMessages(), last);

@@ -118,6 +118,14 @@ public sealed class PostgresServer : IAsyncDisposable
     /// <summary>Puts the saved data back in one transaction. Connections stay open.</summary>
     public Task RestoreAsync() => QueryAsync("-q", "-1", "-v", "ON_ERROR_STOP=1", "-f", _directory.File("saved.sql"));
 
+    /// <summary>The same, with a rest before the commit, during which the tables are locked.</summary>
+    public Task RestoreAsync(TimeSpan rest) => QueryAsync(
+        "-q", "-1", "-v", "ON_ERROR_STOP=1", "-f", _directory.File("saved.sql"), "-c", $"SELECT pg_catalog.pg_sleep({(int)rest.TotalSeconds})");
+
+    /// <summary>Counts the rows of <c>pg_stat_activity</c> that meet a condition.</summary>
+    public async Task<int> CountSessionsAsync(string condition) =>
+        int.Parse(await ExecuteAsync($"SELECT count(*) FROM pg_stat_activity WHERE {condition}"), CultureInfo.InvariantCulture);
+
     /// <summary>Puts the saved data back statement by statement, as slowly as a large dump: it rests without tables, without rows, and without keys.</summary>
     public async Task RestoreSlowlyAsync()
     {

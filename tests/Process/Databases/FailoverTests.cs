@@ -82,6 +82,60 @@ public sealed class FailoverTests(ITestOutputHelper output)
         await RequireAsync(standby, Channel, [.. Numbers(5), (10_006, "11")]);
     }
 
+    /// <summary>A restore in one transaction shows no missing tables, only an owner's row that has gone back.</summary>
+    [Theory]
+    [InlineData(false, Traits = new[] { "Stage", "long" })]
+    [InlineData(true, Traits = new[] { "Stage", "long" })]
+    public async Task Standby_notices_a_restore_in_one_transaction(bool isOfEarlierStart)
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var first = await ServerProcess.StartAsync(Launch(directory, database, "-ft_group", "pair"));
+        await PublishAsync(first, 1, 5);
+        await (isOfEarlierStart ? first.StopAsync() : Task.CompletedTask);
+        await database.DumpAsync();
+        await using var second = isOfEarlierStart ? await first.StartAgainAsync() : null;
+        var active = second ?? first;
+        await PublishAsync(active, 6, 10);
+        await using var standby = ServerProcess.Begin(Launch(directory, database, "-ft_group", "pair"));
+        await standby.WaitForLogAsync("Standby of group pair");
+
+        // The database holds the standby's questions until the restore is complete, and the active server is gone by then.
+        var restore = database.RestoreAsync(TimeSpan.FromSeconds(2));
+        await Eventually.HoldsAsync(async () => await database.CountSessionsAsync("wait_event = 'PgSleep'") > 0);
+        await active.KillAsync();
+        await restore;
+
+        await standby.WaitForLogAsync("Streaming Server is ready");
+        await PublishAsync(standby, 11, 11);
+        await RequireAsync(standby, Channel, [.. Numbers(5), (10_006, "11")]);
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Restore_from_before_the_start_leaves_out_all_sequences_that_the_server_has_given()
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var first = await ServerProcess.StartAsync(Launch(directory, database));
+        await PublishAsync(first, 1, 5);
+        await database.DumpAsync();
+        await first.StopAsync();
+        await using var server = await first.StartAgainAsync();
+        await using (var connection = await NatsConnection.ConnectAsync(server.Port))
+        {
+            // More than a start takes for lost if it knows nothing.
+            var client = await StanClient.ConnectAsync(connection);
+            await Task.WhenAll(Enumerable.Range(0, 12_000).Select(_ => client.PublishAsync(Channel, "lost")));
+        }
+
+        await database.RestoreAsync();
+
+        await server.WaitForLogAsync("Streaming Server is ready", after: "starts anew on what is there");
+        await PublishAsync(server, 6, 6);
+        await RequireAsync(server, Channel, [.. Numbers(5), (12_006, "6")]);
+    }
+
     [Fact]
     [Trait("Stage", "long")]
     public async Task Server_that_lives_through_it_writes_again_what_is_missing()
