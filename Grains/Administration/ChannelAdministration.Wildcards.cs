@@ -1,6 +1,7 @@
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Metadata;
+using Bayou.Replication;
 
 namespace Bayou.Grains.Administration;
 
@@ -8,7 +9,7 @@ namespace Bayou.Grains.Administration;
 public sealed partial class ChannelAdministration
 {
     /// <summary>Forgets when a wildcard durable began, so that no channel waits for it any more.</summary>
-    private async Task<AdminResult> DeleteWildcardDurableAsync(string pattern, DurableKey durable, bool dryRun)
+    private async Task<AdminResult> DeleteWildcardDurableAsync(string pattern, DurableKey durable, bool force, bool dryRun)
     {
         await host.Metadata.PassBarrierAsync();
         var rows = (await WildcardRow.ListAsync(host.Metadata)).Where(row => row.Pattern == pattern && row.IsMeantBy(durable)).ToList();
@@ -23,6 +24,11 @@ public sealed partial class ChannelAdministration
             return result;
         }
 
+        if (!force && await ListClientsAsync(found) is { Count: > 0 } clients)
+        {
+            return ChannelAnswers.DurableDeleted(pattern, durable, change with { Outcome = ChannelChangeOutcome.InUse, Receivers = clients });
+        }
+
         if (!dryRun)
         {
             await found.RemoveAsync(host.Metadata);
@@ -35,4 +41,7 @@ public sealed partial class ChannelAdministration
             Warnings = ["It keeps its position on each channel that it has joined. Delete it there by the channel's name."],
         };
     }
+
+    private Task<IReadOnlyList<string>> ListClientsAsync(WildcardRow row) =>
+        host.Registry.Wildcards?.ListClientsAsync(row.Key[WildcardRow.Prefix.Length..]) ?? throw new ReplicaUnavailableException("The server is starting.");
 }

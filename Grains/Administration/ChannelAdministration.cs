@@ -197,7 +197,7 @@ public sealed partial class ChannelAdministration(
     {
         if (WildcardRow.HasWildcard(ChannelKey.Parse(channel).Name))
         {
-            return await DeleteWildcardDurableAsync(channel, durable, dryRun);
+            return await DeleteWildcardDurableAsync(channel, durable, force, dryRun);
         }
 
         if (await host.Metadata.FindChannelAsync(channel) is not { } group)

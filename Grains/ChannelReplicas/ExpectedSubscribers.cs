@@ -95,6 +95,9 @@ internal interface IWildcardSubscribers
     /// <summary>Those that a channel has to wait for unless it has them, as of a moment after this call; null if they cannot be read now.</summary>
     Task<IReadOnlyList<ExpectedSubscriber>?> FindAsync(ChannelName channel, GroupId group);
 
+    /// <summary>The clients that have a wildcard durable open, which is named by its key.</summary>
+    Task<IReadOnlyList<string>> ListClientsAsync(string durable);
+
     /// <summary>Logs that a channel has been waiting for long.</summary>
     void Report(ChannelName channel, ExpectedSubscriber missing);
 }

@@ -4,25 +4,33 @@ using Bayou.Grains.Interfaces.Identity;
 namespace Bayou.Grains.Leaders;
 
 /// <summary>
-/// Tells whether a durable exists only because of requests that were refused. The log shows which member created it. But the workers of a queue group start
-/// together and are refused together, and the creator may not be the last to leave. What is forgotten here keeps a durable, and never removes one.
+/// Tells whether a durable exists only because of requests that were refused. The member that created it has the number after its own, and later members have
+/// the next ones. So it has had no other member if all numbers up to the highest were undone, in whatever order the workers of a queue group leave. What is
+/// forgotten here keeps a durable, as does a number that went to another subscription; neither removes one.
 /// </summary>
 internal sealed class UndoneMembers
 {
+    private readonly HashSet<MemberId> _undone = [];
     private SubscriptionId _subscription;
-    private MemberId _last;
+    private ulong _highest;
 
-    /// <summary>The members that a new durable had when the last one was undone.</summary>
-    private HashSet<MemberId> _heirs = [];
-
-    /// <summary>Notes that a member is being undone; true if no client has been told of its subscription, unless that is still a member.</summary>
+    /// <summary>Notes that a member is being undone; true if that holds for every member that its subscription has ever had.</summary>
     public bool Undo(SubscriptionId id, SubscriptionState subscription, MemberId member)
     {
-        var isKnown = id == _subscription;
-        var isNew = (member.Value == subscription.Number + 1 || (isKnown && _heirs.Contains(member)))
-            && (subscription.LastMember is not { } left || (isKnown && left.Id == _last));
-        (_subscription, _last) = (id, member);
-        _heirs = isNew ? [.. subscription.Members.Select(static other => other.Id)] : [];
-        return isNew;
+        if (id != _subscription)
+        {
+            _undone.Clear();
+            (_subscription, _highest) = (id, 0);
+        }
+
+        if (member.Value <= subscription.Number)
+        {
+            // A move has given the durable a later number.
+            return false;
+        }
+
+        _undone.Add(member);
+        _highest = Math.Max(_highest, Math.Max(subscription.Members.Max(static other => other.Id.Value), subscription.LastMember?.Id.Value ?? 0));
+        return (ulong)_undone.Count == _highest - subscription.Number;
     }
 }

@@ -53,6 +53,12 @@ public sealed partial class WildcardSubscribers(ReplicaHost host, SessionDirecto
             byPattern.Where(same => ChannelKey.Matches(same.Key, channel.Value)).SelectMany(static same => same);
     }
 
+    async Task<IReadOnlyList<string>> IWildcardSubscribers.ListClientsAsync(string durable) =>
+    [
+        .. (await sessions.ListAsync()).Where(session => session.Value.Wildcards.Values.Any(wildcard => wildcard.DurableKey == durable))
+            .Select(static session => session.Key),
+    ];
+
     void IWildcardSubscribers.Report(ChannelName channel, ExpectedSubscriber missing) => LogMissing(channel.Value, missing.Name, missing.Pattern);
 
     private async Task<Reading?> ReadAsync(TimeSpan rest)

@@ -89,6 +89,20 @@ public sealed class AcknowledgedRetentionTests(PolicyServer server) : StreamingT
     }
 
     [Theory]
+    [InlineData("")]
+    [InlineData("workers")]
+    public async Task C18_Wildcard_durable_that_is_in_use_is_given_up_only_with_force(string group)
+    {
+        var (client, family, process) = (await NewClientAsync(), NewChannel("work.x"), await server.GetAsync());
+        await SubscribeNewAsync(client, family + ".*", group);
+
+        var refusal = await process.AdministerAsync($"channel delete-durable {family}.* d", exitCode: 1);
+
+        Assert.Contains($"is in use by {client.Id}", refusal, StringComparison.Ordinal);
+        await process.AdministerAsync($"channel delete-durable {family}.* d --force");
+    }
+
+    [Theory]
     [InlineData("", 1)]
     [InlineData("workers", 4)]
     public async Task C18_Wildcard_subscription_that_is_refused_leaves_nothing_behind_and_removes_nothing(string group, int members)

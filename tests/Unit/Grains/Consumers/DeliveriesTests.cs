@@ -110,6 +110,46 @@ public sealed class DeliveriesTests : IAsyncDisposable
         Assert.Equal(2UL, await channel.QueryAsync(machine => machine.Find(number)?.LastSent));
     }
 
+    /// <summary>A capital is a worker that joins. A small letter is that worker's refusal, and after a dash its close, which shows that it was told.</summary>
+    [Theory]
+    [InlineData("A a", false)]
+    [InlineData("A B a b", false)]
+    [InlineData("A B b a", false)]
+    [InlineData("A B b C a c", false)]
+    [InlineData("A B a C b c", false)]
+    [InlineData("A B -b a", true)]
+    [InlineData("A B -b C a c", true)]
+    [InlineData("A B -b C c a", true)]
+    [InlineData("A B a C -c b", true)]
+    [InlineData("A B a C -c D b d", true)]
+    [InlineData("A -a B b", true)]
+    public async Task NewQueueDurable_IsRemoved_OnlyIfAllWorkersThatItEverHadWereRefused(string steps, bool stays)
+    {
+        var (channel, _) = await BeginAsync();
+        var changes = new SubscriptionChanges(channel, _deliveries, replaceDurable: false, _time, new UndoneMembers());
+        foreach (var step in steps.Split(' '))
+        {
+            var worker = step[^1..].ToUpperInvariant();
+            var error = char.IsUpper(step[0])
+                ? (await changes.SubscribeAsync(new SubscribeRequest
+                {
+                    Client = new ClientId(worker),
+                    Session = new SessionEpoch(1),
+                    Inbox = worker,
+                    DurableName = "d",
+                    QueueGroup = "g",
+                    MaxInFlight = 10,
+                    AckWait = TimeSpan.FromSeconds(30),
+                    StartPosition = StartPosition.NewOnly,
+                    AckSecret = Secret + worker[0],
+                })).Error
+                : await changes.UnsubscribeAsync(new() { Client = new ClientId(worker), Inbox = worker, Remove = false, Undoes = step[0] != '-' });
+            Assert.Null(error);
+        }
+
+        Assert.Equal(stays, await channel.QueryAsync(static machine => machine.Subscriptions.Any(static one => one.IsQueueGroup)));
+    }
+
     public async ValueTask DisposeAsync()
     {
         _deliveries.Dispose();
