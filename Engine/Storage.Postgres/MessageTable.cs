@@ -1,10 +1,11 @@
+using System.Data;
 using Bayou.Records;
 using Npgsql;
 
 namespace Bayou.Storage.Postgres;
 
 /// <summary>Reads the messages of channels. While the database is unreachable, reads fail at once instead of waiting for it.</summary>
-internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway)
+internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway, TimeProvider time)
 {
     /// <summary>Approximate bytes that a reader fetches at a time.</summary>
     private const int TargetBytes = 256 * 1024;
@@ -18,6 +19,14 @@ internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway)
     private const string Place = """
         SELECT FirstSequence, LastSequence, StoredAt FROM MessageBatch WHERE GroupId = $1 AND LastSequence >= $2 ORDER BY LastSequence LIMIT 1
         """;
+
+    /// <summary>A read that takes longer than this counts as hanging.</summary>
+    private static readonly TimeSpan LongestRead = TimeSpan.FromSeconds(1);
+
+    private readonly Lock _gate = new();
+
+    /// <summary>When the reads that are under way began, the oldest first.</summary>
+    private readonly List<long> _begun = [];
 
     /// <summary>Reads batches, starting with the one that holds <paramref name="from"/>. No batch goes beyond <paramref name="to"/>.</summary>
     /// <param name="group">The channel.</param>
@@ -69,32 +78,76 @@ internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway)
 
     private List<T> Query<T>(string text, Func<NpgsqlDataReader, T> read, params ReadOnlySpan<long> parameters)
     {
-        if (isAway())
+        if (isAway() || !TryBegin(out var begun))
         {
             throw new DatabaseAwayException(innerException: null);
         }
 
         try
         {
-            using var connection = database.OpenConnection();
-            using var command = new NpgsqlCommand(text, connection);
-            foreach (var parameter in parameters)
+            using (var connection = database.OpenConnection())
             {
-                command.Parameters.Add(new NpgsqlParameter<long> { TypedValue = parameter });
+                try
+                {
+                    return Query(connection, text, read, parameters);
+                }
+                catch (NpgsqlException exception) when (connection.FullState == ConnectionState.Broken && exception.InnerException is not TimeoutException)
+                {
+                    // A database or a proxy may have closed the session while it was idle, and the others of the pool with it.
+                    database.Clear();
+                }
             }
 
-            using var reader = command.ExecuteReader();
-            var rows = new List<T>();
-            while (reader.Read())
-            {
-                rows.Add(read(reader));
-            }
-
-            return rows;
+            using var fresh = database.OpenConnection();
+            return Query(fresh, text, read, parameters);
         }
         catch (Exception exception) when (DatabaseAwayException.IsCauseOf(exception))
         {
             throw new DatabaseAwayException(exception);
+        }
+        finally
+        {
+            lock (_gate)
+            {
+                _begun.Remove(begun);
+            }
+        }
+    }
+
+    private static List<T> Query<T>(NpgsqlConnection connection, string text, Func<NpgsqlDataReader, T> read, ReadOnlySpan<long> parameters)
+    {
+        using var command = new NpgsqlCommand(text, connection);
+        foreach (var parameter in parameters)
+        {
+            command.Parameters.Add(new NpgsqlParameter<long> { TypedValue = parameter });
+        }
+
+        using var reader = command.ExecuteReader();
+        var rows = new List<T>();
+        while (reader.Read())
+        {
+            rows.Add(read(reader));
+        }
+
+        return rows;
+    }
+
+    /// <summary>
+    /// Notes a read; false while as many hang as the pool begins with threads. Further ones would block each thread that the pool adds, and no client would be
+    /// served until they time out.
+    /// </summary>
+    private bool TryBegin(out long begun)
+    {
+        lock (_gate)
+        {
+            begun = time.GetTimestamp();
+            if (_begun.Count >= Environment.ProcessorCount && time.GetElapsedTime(_begun[Environment.ProcessorCount - 1], begun) > LongestRead)
+            {
+                return false;
+            }
+
+            _begun.Add(begun);
+            return true;
         }
     }
 }

@@ -55,7 +55,7 @@ public sealed class PostgresStore : ISiloStore
             Completed = OnCompleted,
             Committed = elapsed => JournalSynced?.Invoke(elapsed),
         };
-        _messages = new MessageTable(database, () => _writer.IsAway);
+        _messages = new MessageTable(database, () => _writer.IsAway, time);
         _sweeper = new Sweeper(database);
         Starts = [new SiloStart(identity.Epoch, (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1))];
 

@@ -133,6 +133,12 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     /// <inheritdoc/>
     async ValueTask<StoredMessage?> IChannelPort.TryReadAsync(MessageQuery query)
     {
+        if (_services.Store.IsRemote)
+        {
+            // The caller may be the thread that serves the sockets, the database's too: a read on it would wait for itself.
+            await Task.Yield();
+        }
+
         try
         {
             if (IsLeading && !HoldsLease)
