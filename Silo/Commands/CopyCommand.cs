@@ -9,6 +9,11 @@ internal sealed class CopyCommand(MessagingConsole console)
 {
     public const string Name = "copy";
 
+    /// <summary>The servers remove expired messages at different moments, so the counts are compared this often, with a pause in between.</summary>
+    private const int MaxComparisons = 30;
+
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
     private readonly Option<string> _to = new("--to")
     {
         Description = "The server that gets the streams. Without a login of its own, or --to-creds, it gets none",
@@ -63,7 +68,7 @@ internal sealed class CopyCommand(MessagingConsole console)
         }
     }
 
-    /// <summary>Continues after a stream that fails. At the end, checks whether the copied streams have received more messages.</summary>
+    /// <summary>Continues after a stream that fails. At the end, checks whether the copied streams have got more messages, or their copies lack some.</summary>
     private async Task<int> CopyAsync(string[] names, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
     {
         var (copied, failed) = (new Dictionary<string, ulong>(StringComparer.Ordinal), new List<string>());
@@ -84,16 +89,40 @@ internal sealed class CopyCommand(MessagingConsole console)
 
         foreach (var (name, last) in copied)
         {
-            if (LastOf(await source.AskAsync($"STREAM.INFO.{name}", body: null, cancellation)) != last)
+            if (await FindDifferenceAsync(name, last, source, target, cancellation) is { } difference)
             {
                 failed.Add(name);
-                await console.Errors.WriteLineAsync(PayloadText.Escape($"{name}: it got more messages while it was copied"));
+                await console.Errors.WriteLineAsync(PayloadText.Escape($"{name}: {difference}"));
             }
         }
 
         return failed.Count == 0
             ? AdminExitCode.Done
             : await console.FailAsync($"Not whole; delete them there, and copy them again by name: {string.Join(' ', failed)}", AdminExitCode.Refused);
+    }
+
+    /// <summary>A restore can succeed and still drop messages, as nats-server does with some that have a TTL of their own or follow a first_seq.</summary>
+    private static async Task<string?> FindDifferenceAsync(
+        string name, ulong last, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
+    {
+        var there = CountOf(await target.AskAsync($"STREAM.INFO.{name}", body: null, cancellation));
+        for (var comparisons = 1; ; comparisons++)
+        {
+            var here = await source.AskAsync($"STREAM.INFO.{name}", body: null, cancellation);
+            if (LastOf(here) != last)
+            {
+                return "it got more messages while it was copied";
+            }
+
+            if (CountOf(here) <= there || comparisons == MaxComparisons)
+            {
+                return CountOf(here) <= there ? null : $"the other server has kept only {there} of its {CountOf(here)} messages";
+            }
+
+            await Task.Delay(Pause, TimeProvider.System, cancellation);
+        }
+
+        static ulong CountOf(JsonNode info) => (ulong?)info["state"]!["messages"] ?? 0;
     }
 
     private static async Task<(string Line, ulong Last)> CopyAsync(string name, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)

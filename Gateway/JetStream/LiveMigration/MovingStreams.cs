@@ -33,8 +33,7 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
     /// </summary>
     public static ulong FloorOf(OldStream stream, RemoteConsumer consumer, ConsumerConfig config)
     {
-        var (delivered, state) = (consumer.Delivered, stream.State);
-        var gaps = state.Messages == 0 ? 0 : state.Last + 1 - state.First - state.Messages;
+        var (delivered, gaps) = (consumer.Delivered, GapsOf(stream));
         return consumer.AckPendingCount == 0 ? delivered.Stream
             : consumer.AckFloor.Stream > 0 || config is not { DeliverPolicy: DeliverPolicy.Last, Filters: [] or [">"] } ? consumer.AckFloor.Stream
             : delivered.Stream - Math.Min(delivered.Stream, delivered.Consumer + gaps);
@@ -90,6 +89,24 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         };
     }
 
+    /// <summary>
+    /// A consumer that shows no position begins by its settings or its creation time. Both can lie behind messages that it is owed: nats-server takes a start
+    /// beyond the end for the next message, and older versions renew that time when a consumer is updated after a restart.
+    /// </summary>
+    /// <returns>The consumer with a start that is early enough; null if it has one.</returns>
+    public async Task<ConsumerSettings?> TryRewindAsync(OldStream stream, RemoteConsumer consumer, ConsumerConfig config, ConsumerSettings settings)
+    {
+        var (done, owed) = (consumer.AckPendingCount == 0 ? consumer.Delivered : consumer.AckFloor, consumer.PendingCount + consumer.AckPendingCount);
+        if (done.Stream > 0 || config.DeliverPolicy is DeliverPolicy.All or DeliverPolicy.Last or DeliverPolicy.LastPerSubject
+            || await SelectsAsync(stream, settings, owed))
+        {
+            return null;
+        }
+
+        var span = settings.Filters is [] ? consumer.PendingCount + consumer.Delivered.Consumer + GapsOf(stream) : ulong.MaxValue;
+        return settings with { Start = ConsumerStart.Sequence, StartAfter = stream.State.Last - Math.Min(stream.State.Last, span) };
+    }
+
     /// <inheritdoc cref="IRemoteStreams.FinishMoveAsync"/>
     public async Task<string?> FinishAsync(StreamSettings copy, StreamHandover handover, bool dryRun)
     {
@@ -111,6 +128,8 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         }
     }
 
+    private static ulong GapsOf(OldStream stream) => stream.State is { Messages: > 0 } state ? state.Last + 1 - state.First - state.Messages : 0;
+
     private static StreamSettings ToCopy(StreamConfig config, string channel, long created)
     {
         var marked = new Dictionary<string, string>(config.Metadata ?? new Dictionary<string, string>(), StringComparer.Ordinal)
@@ -118,6 +137,26 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             [ChannelMetadataKeys.Copying] = "on",
         };
         return SettingsCodec.ToSettings(config with { Metadata = marked }, channel, created).ForMove();
+    }
+
+    /// <summary>Whether the copy has so many messages for a consumer from its start on. True if the copy is gone, since it cannot be finished then.</summary>
+    private async Task<bool> SelectsAsync(OldStream stream, ConsumerSettings consumer, ulong wanted)
+    {
+        var copy = await streams.Account.FindAsync(stream.Name);
+        var request = new ExcerptRequest(consumer.StartAfter, consumer.Start == ConsumerStart.Time ? consumer.StartTime : 0, consumer.Filters, string.Empty);
+        var count = 0UL;
+        while (count < wanted && copy is not null && await LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).CopyAsync(request)) is { } excerpt)
+        {
+            count += (ulong)excerpt.Messages.Length;
+            if (consumer.Filters is [] || excerpt.PendingCount == 0)
+            {
+                return count + excerpt.PendingCount >= wanted;
+            }
+
+            request = request with { After = excerpt.Last, Since = 0 };
+        }
+
+        return true;
     }
 
     private async Task<string?> BeginAsync(OldStream old, StreamConfig config, bool dryRun)

@@ -88,14 +88,28 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
             .SelectMany(static copy => MovingStreams.ReadStream(copy!.Config).Origins)
             .Where(origin => origin.External is null && origin.Name == stream.Name).Select(static origin => origin.Consumer?.Name).ToList();
         var ofClients = consumers.FindAll(one => !named.Contains(one.Info.Name));
+        var (carried, rewound) = (new List<ConsumerSettings>(), new HashSet<string>(StringComparer.Ordinal));
+        foreach (var (info, config) in consumers)
+        {
+            var settings = here.ToSettings(stream, info, config);
+            if (await here.TryRewindAsync(stream, info, config, settings) is { } earlier)
+            {
+                settings = earlier;
+                rewound.Add(info.Name);
+            }
+
+            carried.Add(settings);
+        }
+
         return origins with
         {
-            Consumers = [.. consumers.Select(one => here.ToSettings(stream, one.Info, one.Config))],
+            Consumers = [.. carried],
             Config = stream.Config,
             InUse = [.. ofClients.Where(static one => !one.Config.Sourcing && (one.Info.PushBound || one.Info.WaitingCount > 0))
                 .Select(static one => one.Info.Name)],
             Repeating = [.. ofClients.Where(one => Repeats(stream, one.Info, one.Config)).Select(static one => one.Info.Name)],
-            Rewinding = [.. ofClients.Where(one => Rewinds(stream, one.Info, one.Config)).Select(static one => one.Info.Name)],
+            Rewinding = [.. ofClients.Where(one => rewound.Contains(one.Info.Name) || Rewinds(stream, one.Info, one.Config))
+                .Select(static one => one.Info.Name)],
         };
     }
 

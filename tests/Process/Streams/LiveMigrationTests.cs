@@ -317,6 +317,80 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         Assert.Equal(0, (await CopyAsync(server, await _servers.StartAsync(BayouServer, ""))).ExitCode);
     }
 
+    /// <summary>When they open files, nats-server 2.10 purges a stream that still begins at its <c>first_seq</c>, and 2.15 ignores TTLs.</summary>
+    [Fact]
+    public async Task Way_back_succeeds_only_for_streams_that_have_all_their_messages_there()
+    {
+        var server = await _servers.StartAsync(BayouServer, "");
+        var here = await _servers.ConnectAsync(server);
+        await FillAsync(here, "FIRST", "\"first_seq\":100,", 1, 3);
+        await FillAsync(here, "PLAIN", "", 1, 3);
+        await here.CreateAsync("KEPT", "\"allow_msg_ttl\":true,\"max_age\":100000000,");
+        await here.PublishAsync("KEPT.x", "1", "NATS/1.0\r\nNats-TTL: never\r\n\r\n");
+        await here.PublishAsync("KEPT.x", "2");
+        await here.ExpectAsync("KEPT", "1");
+        var again = await _servers.StartAsync(NatsServer, "");
+        var (_, output) = await CopyAsync(server, again);
+
+        var back = await _servers.ConnectAsync(again);
+        var failed = output.Split("copy them again by name:").Skip(1).SelectMany(static names => names.Split(' ', '\n')).ToList();
+        Assert.DoesNotContain("PLAIN", failed);
+        foreach (var stream in ((string[])["FIRST", "KEPT", "PLAIN"]).Except(failed, StringComparer.Ordinal))
+        {
+            Assert.Equal((stream, await CountAsync(here, stream)), (stream, await CountAsync(back, stream)));
+        }
+    }
+
+    /// <summary>An update after a restart renews the creation time in older versions, and a start time in the future stands for the next message.</summary>
+    [Fact]
+    public async Task Consumer_without_an_ack_gets_what_it_is_owed_although_its_start_lies_behind_that()
+    {
+        const string New = "\"deliver_policy\":\"new\",";
+        (string Stream, string Start)[] consumers =
+        [
+            ("NEW", New), ("SOME", New + "\"filter_subject\":\"SOME.x\","),
+            ("LATE", "\"deliver_policy\":\"by_start_time\",\"opt_start_time\":\"2200-01-01T00:00:00Z\","),
+        ];
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        foreach (var (stream, start) in consumers)
+        {
+            await there.CreateAsync(stream);
+            await there.PutConsumerAsync(stream, start);
+            await PublishAsync(there, stream, 1, 2);
+        }
+
+        foreach (var description in (string[])["first", "second"])
+        {
+            await old.StopAsync();
+            old = await _servers.RestartAsync(old);
+            there = await _servers.ConnectAsync(old);
+            await Task.WhenAll(consumers[..2].Select(one => there.PutConsumerAsync(one.Stream, $"{one.Start}\"description\":\"{description}\",")));
+        }
+
+        await there.PublishAsync("SOME.y", "3");
+        await there.PublishAsync("SOME.y", "4");
+        await FillAsync(there, "SURE", "", 1, 2);
+        await there.PutConsumerAsync("SURE", New + "\"filter_subject\":\"SURE.x\",");
+        await PublishAsync(there, "SURE", 3, 4);
+        await TakeAsync(there, "SURE", acknowledges: [false]);
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "NEW", "SOME", "LATE", "SURE");
+
+        Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
+        foreach (var stream in (string[])["NEW", "SOME", "LATE", "SURE"])
+        {
+            Assert.Equal((stream, await OwedAsync(there, stream)), (stream, await OwedAsync(here, stream)));
+        }
+
+        static async Task<int> OwedAsync(StreamClient client, string stream)
+        {
+            var info = await client.Connection.AskJetStreamAsync($"CONSUMER.INFO.{stream}.c");
+            return info.GetProperty("num_pending").GetInt32() + info.GetProperty("num_ack_pending").GetInt32();
+        }
+    }
+
     /// <summary>Older versions show no ack floor before the first ack. The second consumer has passed a gap.</summary>
     [Fact]
     public async Task Consumer_that_began_at_the_last_message_and_has_not_acknowledged_it_goes_on_there()
