@@ -101,6 +101,12 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
 
     private PublishOutcome Forward(in PublishedMessage message, ReadOnlySpan<byte> subject, MessageDispatcher dispatcher)
     {
+        // Mappings can close a loop that the imports alone do not have. As in nats-server, a request passes each export once.
+        if (dispatcher.HasPassed(exporter.Router, Export))
+        {
+            return default;
+        }
+
         if (Export.AllowsTrace)
         {
             dispatcher.Trace?.OnImported(exporter.Name, message.Subject, subject);
@@ -108,7 +114,7 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
 
         if (dispatcher.Trace is { IsProbe: true })
         {
-            return Export.AllowsTrace ? dispatcher.Forward(exporter.Router, message, subject, replyTo: [], message.Headers, allowsTrace: true) : default;
+            return Export.AllowsTrace ? dispatcher.Forward(exporter.Router, message, subject, [], message.Headers, Export, allowsTrace: true) : default;
         }
 
         var isRenamed = !KeepsReply(message.ReplyTo);
@@ -119,7 +125,7 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
         var isDenied = !message.StoredSubject.IsEmpty && ReachesOwner(subject, message.StoredSubject) && !importer.SendsTo(exporter, message.StoredSubject);
         var request = isDenied ? DeniedSubjects.Mark(message) : message;
         var headers = RequestInfo.Add(request, importer, accounts, Options.IsShared);
-        var outcome = dispatcher.Forward(exporter.Router, request, subject, replyTo, headers, Export.AllowsTrace, Options.IsShared);
+        var outcome = dispatcher.Forward(exporter.Router, request, subject, replyTo, headers, Export, Export.AllowsTrace, Options.IsShared);
         if (message.ReplyTo.IsEmpty)
         {
             measurement?.Fail(StatusCodes.Status400BadRequest, "Bad Request");

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Text;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Routing;
@@ -10,7 +11,7 @@ internal sealed partial class MessageDispatcher
     /// <summary>Most match caches kept for accounts that the dispatcher was in before. Traffic on a route switches accounts all the time.</summary>
     private const int MaxOtherCaches = 64;
 
-    /// <summary>Most accounts that a message may pass through. A configuration has no cycles, but one may exist during a reload.</summary>
+    /// <summary>Most accounts and mappings that a message may pass through, so that a long chain of imports does not overflow the stack.</summary>
     private const int MaxDepth = 32;
 
     private Dictionary<SubjectTree, MatchCache>? _otherCaches;
@@ -20,6 +21,12 @@ internal sealed partial class MessageDispatcher
 
     /// <summary>Dispatcher for messages whose subject was changed by a mapping.</summary>
     private MessageDispatcher? _mapped;
+
+    /// <summary>The dispatcher that forwards or maps its messages to this one; null for the first.</summary>
+    private MessageDispatcher? _outer;
+
+    /// <summary>The service by which the current message has come to this dispatcher; null for an answer or a mapping.</summary>
+    private ExportOptions? _export;
 
     private int _depth;
 
@@ -60,14 +67,28 @@ internal sealed partial class MessageDispatcher
     /// <summary>A random number below <paramref name="count"/>.</summary>
     public int Choose(int count) => (int)(NextRandom() % (uint)count);
 
+    /// <summary>Whether the current message has come here by way of this service of an account.</summary>
+    public bool HasPassed(SubjectRouter account, ExportOptions export)
+    {
+        for (var dispatcher = this; dispatcher is not null; dispatcher = dispatcher._outer)
+        {
+            if (dispatcher._router == account && ReferenceEquals(dispatcher._export, export))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>
     /// Dispatches a message in another account, as a request from this account or the answer to a request. Its trace goes along only if
     /// <paramref name="allowsTrace"/>; the headers that ask for one never do, or other servers would publish events in that account. Streams there
-    /// learn the publisher's user only if <paramref name="isShared"/>.
+    /// learn the publisher's user only if <paramref name="isShared"/>. A request names the <paramref name="export"/> that it passes.
     /// </summary>
     public PublishOutcome Forward(
         SubjectRouter account, in PublishedMessage message, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> headers,
-        bool allowsTrace = false, bool isShared = false)
+        ExportOptions? export = null, bool allowsTrace = false, bool isShared = false)
     {
         headers = MessageTrace.IsAskedFor(headers) ? HeaderBlock.Rewrite(headers, "", MessageTrace.HeaderPrefix) : headers;
 
@@ -89,7 +110,9 @@ internal sealed partial class MessageDispatcher
             Payload = message.Payload,
         };
         var measured = forwarded.WithSizes(headers.IsEmpty ? default : digits.Slice(totalCount, headerCount), digits[..totalCount]);
-        return Next(ref _beyond, account, isOfClient: true)?.Continue(measured, allowsTrace ? Trace : null) ?? default;
+        var next = Next(ref _beyond, account, isOfClient: true);
+        next?._export = export;
+        return next?.Continue(measured, allowsTrace ? Trace : null) ?? default;
     }
 
     /// <summary>Dispatches a message to its mapped subject; no further mapping is applied.</summary>
@@ -126,7 +149,10 @@ internal sealed partial class MessageDispatcher
             return null;
         }
 
-        next ??= new MessageDispatcher(account, _random, isOfClient) { _depth = _depth + 1, _flushOwed = _flushOwed, _internalsTouched = _internalsTouched };
+        next ??= new MessageDispatcher(account, _random, isOfClient)
+        {
+            _outer = this, _depth = _depth + 1, _flushOwed = _flushOwed, _internalsTouched = _internalsTouched,
+        };
         next.Enter(account);
         return next;
     }

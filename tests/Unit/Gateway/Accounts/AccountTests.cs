@@ -197,6 +197,23 @@ public sealed class AccountTests : IDisposable
         Assert.StartsWith("MSG price.v2 ", _east.Transport.Written, StringComparison.Ordinal);
     }
 
+    /// <summary>The check of the configuration does not see such a loop. With several exporters, each round would multiply the requests.</summary>
+    [Fact]
+    public void RequestThatMappingsLeadInALoop_PassesEachExportOnce()
+    {
+        _accounts.Apply(new GatewayOptions { Accounts = [Looping("EAST", "WEST"), Looping("WEST", "EAST")] });
+        _east.Subscribe("out");
+        Assert.Equal((1, 1), (Publish(_west, "out"), Publish(_west, "out")));
+
+        static AccountOptions Looping(string name, string other) => new()
+        {
+            Name = name,
+            Exports = [new() { Subject = "in", IsService = true }],
+            Imports = [new() { Account = other, Subject = "in", To = "out", IsService = true }],
+            Mappings = [new("in", [new("out")])],
+        };
+    }
+
     /// <summary>A consumer, a republish or a will of the importer can send it. Without the header it would pass for a request of the exporter.</summary>
     [Theory]
     [InlineData("")]
