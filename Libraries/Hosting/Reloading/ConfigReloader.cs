@@ -1,8 +1,11 @@
+using System.Net;
+using System.Net.Sockets;
 using Bayou.Gateway;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;
+using Bayou.Hosting.Stores;
 using Bayou.Records.Network;
 using Bayou.Storage;
 using Microsoft.Extensions.Logging;
@@ -72,9 +75,9 @@ internal sealed class ConfigReloader(
 
         // Steps that can fail come first: certificates are read, and new files are written and opened, before anything has changed.
         var settings = gateway.Prepare(source.Files.Apply(next.Gateway, out var tooFew));
-        if (plan.RestartReason is { } reason)
+        if (plan.RestartReason is not null && FindObstacle(plan.RestartReason, next, loaded.MayDeferStore) is { } obstacle)
         {
-            return RestartFor(reason, next);
+            return Refuse(obstacle);
         }
 
         if (next.PortsFileDirectory is { } directory && directory != _options.PortsFileDirectory)
@@ -99,6 +102,12 @@ internal sealed class ConfigReloader(
             log.Change(next.Logging);
         }
 
+        if (plan.RestartReason is { } reason)
+        {
+            RestartFor(reason, next);
+            return null;
+        }
+
         gateway.Apply(settings);
         var former = Interlocked.Exchange(ref _options, next).PortsFileDirectory;
         if (former is not null && !PortsFile.AreSame(former, next.PortsFileDirectory))
@@ -120,17 +129,36 @@ internal sealed class ConfigReloader(
         return null;
     }
 
-    private string? RestartFor(string reason, ServerOptions next)
+    /// <summary>Tries the ports and the directory that a restart would take for the first time, since there is no way back from one that fails.</summary>
+    private string? FindObstacle(string reason, ServerOptions next, bool mayDeferStore)
     {
-        if (Restart is not { } restart)
+        if (Restart is null)
         {
-            return Refuse($"config reload not supported for {reason} on this server");
+            return $"config reload not supported for {reason} on this server";
         }
 
+        var held = ServerPort.AllOf(_options);
+        foreach (var port in ServerPort.AllOf(next).Where(port => !held.Exists(port.Clashes)))
+        {
+            try
+            {
+                network.Reserve(new IPEndPoint(port.Host, port.Number)).Dispose();
+            }
+            catch (SocketException exception)
+            {
+                return $"cannot listen on port {port.Number} ({port.Setting}): {exception.Message}";
+            }
+        }
+
+        return store?.Files is { IsDeferred: true } && !mayDeferStore ? DirectoryLocation.FindObstacle(next.Streaming.Directory) : null;
+    }
+
+    private void RestartFor(string reason, ServerOptions next)
+    {
         // The store stays where it is, even if the block that named its directory has come or gone. One that is not made yet is nowhere.
         ServerLog.Restarting(_logger, reason);
-        restart(next.Streaming.Directory == _options.Streaming.Directory || store?.Files is { IsDeferred: true } ? [] : ["-dir", _options.Streaming.Directory]);
-        return null;
+        var isSettled = next.Streaming.Directory == _options.Streaming.Directory || store?.Files is { IsDeferred: true };
+        Restart!(isSettled ? [] : ["-dir", _options.Streaming.Directory]);
     }
 
     private string Refuse(string reason)

@@ -25,6 +25,28 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
     /// <summary>Whether a store has had peers in a cluster that routes form. Features raise the level of growth too, so that alone does not tell.</summary>
     public static bool HasGrown(StoreSurvey survey) => survey.Level >= FormatLevels.Growth && !MetadataReplica.HasAlwaysBeenAlone(survey.Metadata);
 
+    /// <summary>Why this process could not keep a store in a directory; null if it could. Leaves nothing behind.</summary>
+    public static string? FindObstacle(string directory)
+    {
+        var missing = new MissingFolders(directory);
+        try
+        {
+            Directory.CreateDirectory(directory);
+            File.Create(Path.Combine(directory, $"{Environment.ProcessId}.trial"), bufferSize: 1, FileOptions.DeleteOnClose).Dispose();
+            return File.Exists(Path.Combine(directory, RealDisk.LockName)) && !RealDisk.IsFree(directory)
+                ? $"the data directory {directory} is in use by another server"
+                : null;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            return $"the data directory {directory} cannot be used: {exception.Message}";
+        }
+        finally
+        {
+            missing.Remove();
+        }
+    }
+
     public override void NoteTakeover(MissingFolders missing) => (_hasTakenOver, _missing) = (true, missing);
 
     public override Task<ISiloStore> OpenAsync(Action<Exception> fail)

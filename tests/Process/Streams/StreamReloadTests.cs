@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Text.Json;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
@@ -83,6 +85,32 @@ public sealed class StreamReloadTests : IDisposable
         await File.WriteAllTextAsync(Path, "max_payload: 6000", TestContext.Current.CancellationToken);
         server.Reload();
         await server.WaitForLogAsync("max_payload = 6000");
+        Assert.Equal(0, await server.StopAsync());
+    }
+
+    [Theory]
+    [InlineData("leafnodes {{ listen: '127.0.0.1:{0}' }}")]
+    [InlineData("gateway {{ name: east, listen: '127.0.0.1:{0}' }}")]
+    [InlineData("jetstream: on, pid_file: '{1}/pid'")]
+    [InlineData("jetstream: on, log_file: '{1}/log'")]
+    public async Task RestartThatCouldNotStart_IsRefused(string configuration)
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        await using var server = await StartAsync("");
+        await ReloadAsync(server, string.Format(null, configuration, ((IPEndPoint)taken.LocalEndpoint).Port, Path), "Failed to reload");
+        Assert.Equal(0, await server.StopAsync());
+    }
+
+    [Fact]
+    public async Task JetStreamInADirectoryThatCannotBeMade_IsRefused()
+    {
+        var launch = new ServerLaunch { Directory = _directory.Path, ConfigurationFile = Path };
+        var ports = $"listen: '127.0.0.1:{launch.Port}', http: '127.0.0.1:{launch.MonitoringPort}'";
+        await File.WriteAllTextAsync(Path, ports, TestContext.Current.CancellationToken);
+        await using var server = await ServerProcess.StartAsync(launch);
+        await ReloadAsync(server, $"{ports}, jetstream {{ store_dir: '{Path}/store' }}", "Failed to reload");
+        await ReloadAsync(server, $"{ports}, jetstream {{ store_dir: '{_directory.File("store")}' }}", "Streaming Server is ready");
         Assert.Equal(0, await server.StopAsync());
     }
 
