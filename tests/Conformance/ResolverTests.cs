@@ -93,6 +93,68 @@ public sealed class ResolverTests : IDisposable
         }
     }
 
+    /// <summary>Both JWTs are of the same second, as when a script writes the configuration and then revokes a user.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task PushedRevocation_OutlastsAReloadWithThePreloadedAccount(bool isByUrl)
+    {
+        await using var http = await ServeAsync([], []);
+        var configuration = Preloading(isByUrl ? $"URL({http.Urls.First()}/jwt/v1/accounts/)" : $"{{ type: full, dir: \"{_directory.File("accounts")}\" }}");
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, configuration);
+        using var admin = await LogInAsync(server, _operator.SignUser(_user, signer: _system));
+        var pushed = SignRevocation();
+        await admin.SendAsync($"SUB answer 1\r\nPUB $SYS.REQ.ACCOUNT.{_operator.Account.Public}.CLAIMS.UPDATE answer {pushed.Length}\r\n{pushed}\r\n");
+        await admin.ReadUntilAsync("jwt updated");
+
+        await server.ReloadAsync(configuration);
+        Assert.Contains("Authorization Violation", await RefuseAsync(server, _operator.SignUser(_user)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task PreloadedAccount_GivesWayAtTheStartToThatOfTheUrl()
+    {
+        await using var http = await ServeAsync(new([KeyValuePair.Create(_operator.Account.Public, SignRevocation())]), []);
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, Preloading($"URL({http.Urls.First()}/jwt/v1/accounts/)"));
+        await Eventually.HoldsAsync(async () =>
+        {
+            using var client = await server.ConnectAsync();
+            await client.SendAsync(Connect(client, _operator.SignUser(_user)) + "PING\r\n");
+            return (await client.ReadUntilAsync("\r\n")).Contains("Authorization Violation", StringComparison.Ordinal);
+        });
+    }
+
+    /// <summary>The stream would otherwise miss what its account imports, until a client of that account comes.</summary>
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task AccountWithAStream_IsFetchedAfterARestartWithoutAClient()
+    {
+        var limits = new { subs = -1, payload = -1, conn = -1, disk_storage = -1 };
+        var accounts = new ConcurrentDictionary<string, string>
+        {
+            [_system.Public] = _operator.SignAccount(account: _system), [_operator.Account.Public] = _operator.SignAccount(new { limits }),
+        };
+        var asked = new ConcurrentQueue<string>();
+        await using var http = await ServeAsync(accounts, asked);
+        var launch = new ServerLaunch { Directory = _directory.File("data"), Flags = ["-js", "-c", _directory.File("server.conf")] };
+        await File.WriteAllTextAsync(
+            _directory.File("server.conf"),
+            $"operator: {_operator.Jwt}\nsystem_account: {_system.Public}\nresolver: URL({http.Urls.First()}/jwt/v1/accounts/)\n",
+            TestContext.Current.CancellationToken);
+        await using (var first = await ServerProcess.StartAsync(launch))
+        {
+            using var client = await RawClient.ConnectAsync(first.Port);
+            await client.SendAsync(Connect(client, _operator.SignUser(_user)));
+            await client.SendAsync("SUB answer 1\r\nPUB $JS.API.STREAM.CREATE.S answer 12\r\n{\"name\":\"S\"}\r\n");
+            await client.ReadUntilAsync("did_create");
+            Assert.Equal(0, await first.StopAsync());
+        }
+
+        asked.Clear();
+        await using var second = await ServerProcess.StartAsync(launch);
+        await Eventually.HoldsAsync(() => Task.FromResult(asked.Contains(_operator.Account.Public)));
+    }
+
     [Fact]
     public async Task UrlOfTheResolver_FollowsAReload()
     {
@@ -200,6 +262,11 @@ public sealed class ResolverTests : IDisposable
         await http.StartAsync();
         return http;
     }
+
+    private string Preloading(string resolver) => $"operator: {_operator.Jwt}\nsystem_account: {_system.Public}\nresolver: {resolver}\n"
+        + $"resolver_preload {{ {_system.Public}: {_operator.SignAccount(account: _system)}, {_operator.Account.Public}: {_operator.SignAccount()} }}\n";
+
+    private string SignRevocation() => _operator.SignAccount(new { revocations = new Dictionary<string, long> { [_user.Public] = 1 } });
 
     private async Task<List<string>> PlayAsync(ServerKind kind)
     {

@@ -219,7 +219,11 @@ internal sealed partial class StreamCatalog(
     /// </summary>
     private void Follow(StreamSettings stream)
     {
-        var router = accounts.GetOrAdd(ChannelKey.Parse(stream.Name).Account).Router;
+        var account = accounts.GetOrAdd(ChannelKey.Parse(stream.Name).Account);
+        var router = account.Router;
+
+        // The stream stores what its account imports, also if that is an operator's account without a client here.
+        _ = accounts.LoadAsync(account.Name);
         var known = _streams.GetValueOrDefault(stream.Name);
         if (known is not null && known.Router != router)
         {

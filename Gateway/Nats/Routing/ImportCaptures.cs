@@ -12,6 +12,18 @@ internal sealed class ImportCaptures
     private readonly HashSet<InternalSubscription> _captures = [];
     private readonly Dictionary<StreamImport, Dictionary<InternalSubscription, InternalSubscription>> _shadows = [];
 
+    /// <summary>Whether any subscription has a shadow.</summary>
+    public bool HasShadows
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _shadows.Values.Any(static shadows => shadows.Count > 0);
+            }
+        }
+    }
+
     /// <summary>Follows a change of the streams' subjects.</summary>
     public void Replace(IReadOnlyList<InternalSubscription> former, IReadOnlyList<InternalSubscription> added) =>
         Change([.. former.Where(static own => own.TakesImports)], [.. added.Where(static own => own.TakesImports)]);

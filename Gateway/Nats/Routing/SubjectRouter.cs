@@ -68,6 +68,9 @@ public sealed class SubjectRouter
     /// <summary>The streams that the account imports from other accounts.</summary>
     internal StreamImport[] StreamImports => _streamImports;
 
+    /// <summary>Whether a stream or a mirror of the account takes messages that it imports.</summary>
+    internal bool CapturesImports => _captures.HasShadows;
+
     /// <summary>Replaces <see cref="StreamImports"/>, and subscribes the account's streams to them.</summary>
     internal void Import(StreamImport[] imports) => _captures.Follow(_streamImports = imports);
 

@@ -97,13 +97,17 @@ internal sealed class OperatorAccounts
             }
             else
             {
-                accounts[account.Name] = FindNewer(account, other, problems);
+                accounts[account.Name] = FindNewer(other, account, problems);
             }
         }
 
         foreach (var fetched in before is { Url: not null } ? before.All : [])
         {
-            accounts.TryAdd(fetched.Name, fetched);
+            // The preloaded JWT of an account would undo the revocations that have come since.
+            if (!accounts.TryGetValue(fetched.Name, out var preloaded) || (!fetched.IsConfigured && fetched.Jwt.IssuedAt >= preloaded.Jwt.IssuedAt))
+            {
+                accounts[fetched.Name] = fetched;
+            }
         }
 
         return new OperatorAccounts(options, operators, accounts.ToImmutableDictionary(StringComparer.Ordinal), problems, now);
@@ -211,7 +215,10 @@ internal sealed class OperatorAccounts
     private bool HasOperatorsOf(OperatorOptions options) =>
         _options.Operators.SequenceEqual(options.Operators) && _options.TrustedKeys.SequenceEqual(options.TrustedKeys);
 
-    /// <summary>Chooses between two JWTs for one account: the newer one if its signature is valid, else the older one.</summary>
+    /// <summary>
+    /// Chooses between two JWTs for one account: the newer one if its signature is valid, else the older one. Within one second the first counts as newer,
+    /// which is a pushed one beside a preloaded one.
+    /// </summary>
     private static SignedAccount FindNewer(SignedAccount account, SignedAccount other, List<string> problems)
     {
         var (newer, older) = account.Jwt.IssuedAt >= other.Jwt.IssuedAt ? (account, other) : (other, account);

@@ -6,8 +6,8 @@ namespace Bayou.Gateway.SystemServices.Claims;
 
 /// <summary>
 /// Finds the accounts to evict on a server that only caches those of its clients (<c>resolver { type: cache }</c>): accounts that have been unused for some
-/// time and, above the limit, the least recently used ones. Accounts with clients, and the accounts they import from, are in use; configured accounts stay as
-/// well.
+/// time and, above the limit, the least recently used ones. Accounts with clients or with streams that store imports, and the accounts they import from, are
+/// in use; configured accounts stay as well.
 /// </summary>
 internal sealed class AccountCache(AccountTable table, TimeProvider time)
 {
@@ -22,7 +22,8 @@ internal sealed class AccountCache(AccountTable table, TimeProvider time)
     public IReadOnlyList<string> FindUnused(OperatorAccounts accounts, GatewayOptions options)
     {
         var inUse = accounts.All
-            .Where(account => account.Name == options.SystemAccount || table.Find(account.Name) is { ClientCount: > 0 } or { LeafCount: > 0 })
+            .Where(account => account.Name == options.SystemAccount
+                || table.Find(account.Name) is { ClientCount: > 0 } or { LeafCount: > 0 } or { Router.CapturesImports: true })
             .SelectMany(accounts.FindExporters).ToHashSet();
         var idle = new List<(string Name, TimeSpan Age)>();
         foreach (var account in accounts.All)

@@ -67,9 +67,12 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
     {
         lock (_gate)
         {
-            return Add(Options.Directory is null ? accounts : [.. accounts.Where(account =>
-                !(Accounts.Find(account.Name)?.Jwt.IssuedAt > account.Jwt.IssuedAt || FindDeletion(account.Name)?.IssuedAt >= account.Jwt.IssuedAt))]);
+            return Add([.. accounts.Where(account => !IsOutdated(account, Accounts.Find(account.Name)))]);
         }
+
+        // The server of a URL has the last word, except against a newer JWT in the configuration.
+        bool IsOutdated(SignedAccount account, SignedAccount? known) => (Options.Directory is not null || known is { IsConfigured: true })
+            && (known?.Jwt.IssuedAt > account.Jwt.IssuedAt || FindDeletion(account.Name)?.IssuedAt >= account.Jwt.IssuedAt);
     }
 
     /// <summary>Adds or replaces accounts. Several servers may have sent the same account; its newest JWT counts.</summary>

@@ -10,6 +10,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Records;
 using Bayou.Records.Network;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
@@ -133,9 +134,13 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     {
         _reload.Report(Accounts.Problems);
         _store.LoadDeletions();
-        if (_http is not null && TryFetch(_store.Settings.SystemAccount, out var search))
+        if (_http is not null)
         {
-            await search;
+            // No client would cause a fetch of a preloaded account, which may lack revocations. There may be too many to wait for a server that is down.
+            var system = FetchAsync(_store.Settings.SystemAccount);
+            var preloaded = Task.WhenAll(Accounts.All.Select(account => FetchAsync(account.Name)));
+            await preloaded.WaitAsync(TimerRange.Fit(Options.LookupTimeout), _time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await system;
         }
 
         string[] ofDirectories = [Requests + "UPDATE", Requests + "LIST", Requests + "DELETE", Deletions];
@@ -199,6 +204,8 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     /// <summary>Parses accounts as servers send them to each other, one per line: the name, a vertical bar and the JWT.</summary>
     private static IEnumerable<(string Name, string Jwt)> ReadLines(string lines) => lines.Split('\n', StringSplitOptions.RemoveEmptyEntries)
         .Select(static line => line.Split('|')).Where(static parts => parts.Length == 2).Select(static parts => (parts[0], parts[1]));
+
+    private Task FetchAsync(string account) => _fetcher!.TryFetch(account, out var search) ? search : Task.CompletedTask;
 
     private void Serve(Request request)
     {

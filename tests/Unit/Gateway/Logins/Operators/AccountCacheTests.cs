@@ -1,5 +1,7 @@
+using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Claims;
@@ -74,6 +76,18 @@ public sealed class AccountCacheTests : IDisposable
         Assert.Equal([Name(0)], Find(Hour));
     }
 
+    [Theory]
+    [InlineData("a", 1)]
+    [InlineData("b", 3)]
+    public void AccountWithAStream_StaysIfThatStoresWhatItImports(string subject, int goneCount)
+    {
+        _table.Apply(new GatewayOptions(), _accounts.Options);
+        _alive[2].Router.Replace([], [new(Encoding.ASCII.GetBytes(subject), new Store(), predicate: null, InterestScope.ThisServer) { TakesImports = true }]);
+        Find(Hour);
+        _time.Advance(2 * Hour);
+        Assert.Equal(goneCount, Find(Hour).Count);
+    }
+
     public void Dispose()
     {
         _operator.Dispose();
@@ -106,6 +120,16 @@ public sealed class AccountCacheTests : IDisposable
         {
             Assert.Null(none.Read(jwt, out var account));
             return account!;
+        }
+    }
+
+    private sealed class Store : IInternalSubscriber
+    {
+        public void OnMessage(in PublishedMessage message) => Assert.Fail("Nothing is published.");
+
+        public void OnReadCompleted(IPublisher publisher)
+        {
+            // Nothing to flush.
         }
     }
 }
