@@ -32,6 +32,9 @@ public sealed class StoreWatch : IDisposable
     /// <summary>The last value of <see cref="_seen"/>, which outlasts an outage.</summary>
     private (long Epoch, long Batch) _last;
 
+    /// <summary>The highest row from which the database went back. The owner writes what is missing again, one transaction after the other.</summary>
+    private (long Epoch, long Batch) _owed;
+
     private long _seenAt;
     private long? _absentSince;
 
@@ -52,7 +55,7 @@ public sealed class StoreWatch : IDisposable
     /// <summary>Epoch of the owner that was seen last.</summary>
     internal long Epoch => _seen?.Epoch ?? 0;
 
-    /// <summary>Whether a restore was seen, and no owner's write since. The owner's row is that of the dump then, and messages may be missing.</summary>
+    /// <summary>Whether a restore was seen, and no owner has made up for it since. The owner's row is that of the dump then, and messages may be missing.</summary>
     internal bool IsRestored { get; private set; }
 
     /// <summary>Name that the owning server gives itself; empty if the store never had an owner.</summary>
@@ -135,7 +138,8 @@ public sealed class StoreWatch : IDisposable
 
         // A restore in one transaction shows only in a row that has gone back. Its session may still be there, so only a write proves an owner after that.
         var hasGoneBack = seen.CompareTo((_last.Epoch, _last.Batch - (_seen is null ? MaxLostBeats : 0))) < 0;
-        var hasWritten = _seen is { } before && seen.CompareTo(before) > 0;
+        _owed = hasGoneBack && (_last.Epoch != _owed.Epoch || _last.Batch > _owed.Batch) ? _last : _owed;
+        var hasWritten = _seen is { } before && seen.CompareTo(before) > 0 && (seen.Item1 != _owed.Epoch || seen.Item2 >= _owed.Batch);
         (_last, IsRestored) = (seen, hasGoneBack || (IsRestored && !(hasWritten && owner.GetBoolean(4))));
         if (_seen?.Epoch != seen.Item1)
         {
