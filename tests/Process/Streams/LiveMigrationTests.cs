@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Bayou.ProcessTests.Takeover;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -267,11 +268,18 @@ public sealed class LiveMigrationTests : IAsyncDisposable
 
         // This look takes a second, which is as far as clocks may differ.
         await MirrorAsync(server, "finish", "--dry-run");
-        var large = new string('3', 3000);
-        await there.PublishAsync("IN.x", large);
+
+        // Version 2.9 has no such refusal: it stores the message, deletes it, and goes on behind it.
+        var third = new string('3', Site.IsNats29 ? 1 : 3000);
+        await there.PublishAsync("IN.x", third);
+        if (Site.IsNats29)
+        {
+            await there.ExpectAsync("X", "1 3");
+        }
+
         Assert.Equal((0, "Clients publish here from now on. Streams: 3, consumers: 0.\n"), await MirrorAsync(server, "finish"));
         await here.PublishAsync("IN.y", "4");
-        await here.ExpectAsync("X", $"1 {large}");
+        await here.ExpectAsync("X", $"1 {third}");
         await here.ExpectAsync("Y", "4");
     }
 
