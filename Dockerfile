@@ -2,7 +2,7 @@
 # For a machine with another processor: docker build --platform linux/arm64 -t bayou .
 # Podman 4 needs to be told of its own as well, and has health checks in this format alone:
 #   podman build --platform linux/arm64 --build-arg BUILDPLATFORM=linux/amd64 --format docker -t bayou .
-FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 ARG TARGETARCH
 WORKDIR /source
 # Packages first: they change seldom, and this layer is then kept.
@@ -38,7 +38,7 @@ RUN dotnet publish Silo/Silo.csproj -c Release --no-restore -a $TARGETARCH --sel
 RUN mkdir /data /links && ln -s /app/bayou /links/bayou && ln -s /app/bayou /links/nats-server
 
 # Podman 4 would go on with the platform of the first stage.
-FROM --platform=$TARGETPLATFORM mcr.microsoft.com/dotnet/aspnet:10.0 AS server
+FROM --platform=$TARGETPLATFORM mcr.microsoft.com/dotnet/aspnet:11.0 AS server
 COPY --from=build /app /app
 COPY --from=build /links /usr/local/bin
 # The working directory is where the server makes its bayou-data. Nothing is run here, so no emulator is needed for another processor.

@@ -131,7 +131,7 @@ build() {
     dotnet build "$@" -c "$CONFIGURATION" -warnaserror -v quiet -clp:NoSummary
 }
 
-weaver() { dotnet "tests/Mutants/Weaver/bin/$CONFIGURATION/net10.0/Bayou.Weaver.dll" "$@"; }
+weaver() { dotnet "tests/Mutants/Weaver/bin/$CONFIGURATION/net11.0/Bayou.Weaver.dll" "$@"; }
 
 # The solution leaves out the mutants, which are the core compiled once more. This only checks that their faults still fit its sources.
 weave() {
@@ -260,7 +260,7 @@ slowest() {
 program_of() {
   local name
   name=$(sed -n 's:.*<AssemblyName>\(.*\)</AssemblyName>.*:\1:p' "tests/$1/$1.csproj")
-  printf 'tests/%s/bin/%s/net10.0/%s' "$1" "$CONFIGURATION" "${name:-Bayou.$1}"
+  printf 'tests/%s/bin/%s/net11.0/%s' "$1" "$CONFIGURATION" "${name:-Bayou.$1}"
 }
 
 # run_program <suite> [option of xunit's runner...]. Most servers are gone after some seconds: to compile anew what was called often, as
@@ -375,7 +375,7 @@ finish_beside() {
 # Starts a server of its own on free ports and waits until it serves.
 start_server() {
   local log="$WORK/server.log" attempt
-  "${BAYOU_PROGRAM:-Silo/bin/$CONFIGURATION/net10.0/bayou}" -a 127.0.0.1 -p -1 -dir "$WORK/data" -l "$log" >"$WORK/server.out" 2>&1 &
+  "${BAYOU_PROGRAM:-Silo/bin/$CONFIGURATION/net11.0/bayou}" -a 127.0.0.1 -p -1 -dir "$WORK/data" -l "$log" >"$WORK/server.out" 2>&1 &
   local server=$!
   for ((attempt = 0; attempt < 300; attempt++)); do
     server_port=$(sed -n 's/.*Listening for client connections on .*:\([0-9]*\)$/\1/p' "$log" 2>/dev/null)
@@ -387,7 +387,7 @@ start_server() {
   return 1
 }
 
-load() { "bench/Load/bin/$CONFIGURATION/net10.0/bayou-load" "$@" --server "nats://127.0.0.1:$server_port" --messages 5000 --size 64; }
+load() { "bench/Load/bin/$CONFIGURATION/net11.0/bayou-load" "$@" --server "nats://127.0.0.1:$server_port" --messages 5000 --size 64; }
 
 read_durable_back() { (cd "$CLIENTS" && node streaming.mjs closes_and_resumes_a_durable "$server_port"); }
 
@@ -587,7 +587,7 @@ one_suite() {
 }
 
 if ! has dotnet; then
-  printf 'Nothing can be tested: there is no .NET SDK (https://dotnet.microsoft.com/download/dotnet/10.0).\n'
+  printf 'Nothing can be tested: there is no .NET SDK (https://dotnet.microsoft.com/download/dotnet/11.0).\n'
   exit 1
 fi
 case "$STAGE" in

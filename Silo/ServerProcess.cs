@@ -182,7 +182,8 @@ internal static class ServerProcess
         await using var registration = server.Lifetime.ApplicationStopping.Register(told.SetResult);
         var stopped = server.WaitForShutdownAsync();
         await told.Task;
-        if (await Task.WhenAny(stopped, Task.Delay(StopLimit)) != stopped)
+        await stopped.WaitAsync(StopLimit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!stopped.IsCompleted)
         {
             return false;
         }

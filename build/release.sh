@@ -36,7 +36,7 @@ try() {
   "$1" -js -sd "$WORK/trial" -a 127.0.0.1 -p 24611 -m 24621 -l "$WORK/trial.log" &
   local server=$! status=0
   curl -fs -o /dev/null --retry 30 --retry-delay 1 --retry-all-errors http://127.0.0.1:24621/healthz &&
-    bench/Load/bin/Release/net10.0/bayou-load js-consume --server nats://127.0.0.1:24611 -n 20000 --repeat 1 --quiet >/dev/null || status=$?
+    bench/Load/bin/Release/net11.0/bayou-load js-consume --server nats://127.0.0.1:24611 -n 20000 --repeat 1 --quiet >/dev/null || status=$?
   kill "$server" && wait "$server" && ((status == 0)) || fail "$1 does not store and deliver messages."
 }
 

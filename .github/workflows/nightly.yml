@@ -38,5 +38,7 @@ jobs:
         with: { fetch-depth: 0 } # The upgrade tests build the released commits.
       - uses: actions/setup-dotnet@v4
         with: { global-json-file: global.json }
+      - uses: actions/setup-node@v4
+        with: { node-version-file: tests/Conformance/Clients/package.json }
       # As root, which installs the programs that the tests need and can cut networks and disks.
       - run: sudo --preserve-env env "PATH=$PATH" ./test.sh long ${{ matrix.part }}

@@ -20,6 +20,8 @@ jobs:
         with: { fetch-depth: 0 }
       - uses: actions/setup-dotnet@v4
         with: { global-json-file: global.json }
+      - uses: actions/setup-node@v4
+        with: { node-version-file: tests/Conformance/Clients/package.json }
       - uses: docker/setup-buildx-action@v3
       - name: The tag is the version of the program and of the changelog
         run: |

@@ -15,6 +15,8 @@ jobs:
         with: { fetch-depth: 0 } # The upgrade test builds the last release.
       - uses: actions/setup-dotnet@v4
         with: { global-json-file: global.json }
+      - uses: actions/setup-node@v4
+        with: { node-version-file: tests/Conformance/Clients/package.json }
       - uses: actions/cache@v4
         with:
           path: artifacts/released

@@ -54,6 +54,11 @@ internal sealed class ClientDrain(
         line.CloseAfterFlush(ClosedReason.ServerShutdown);
     }
 
-    private Task WhenAnsweredAsync(Peer peer) =>
-        peer.StreamingState is IOpenRequests requests ? Task.WhenAny(requests.WhenAnsweredAsync(), Task.Delay(LastAnswers, time)) : Task.CompletedTask;
+    private async Task WhenAnsweredAsync(Peer peer)
+    {
+        if (peer.StreamingState is IOpenRequests requests)
+        {
+            await requests.WhenAnsweredAsync().WaitAsync(LastAnswers, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
 }

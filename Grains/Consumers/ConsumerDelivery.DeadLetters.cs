@@ -254,7 +254,7 @@ internal sealed partial class ConsumerDelivery
                 _letterWork = round;
                 if (!await round)
                 {
-                    await Task.WhenAny(Task.Delay(backoff.Next(), Time), _newLetter.Task);
+                    await _newLetter.Task.EndsWithinAsync(backoff.Next(), Time);
 
                     // A new letter ends the pause in the middle of another turn.
                     await Task.Yield();

@@ -3,6 +3,7 @@ using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records;
 using Bayou.Records.Retries;
+using Bayou.Replication;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Gateways;
@@ -52,7 +53,7 @@ public sealed partial class GatewayDirectory(IGrainFactory grains, TimeProvider 
 #pragma warning disable RS0030 // The simulation of replicas does not run this, and a world has the pool.
         var telling = Task.Run(() => TellAllAsync(session));
 #pragma warning restore RS0030
-        if (await Task.WhenAny(telling, Task.Delay(Timeout, time)) == telling)
+        if (await telling.EndsWithinAsync(Timeout, time))
         {
             await telling;
         }

@@ -19,12 +19,12 @@ public sealed partial class GrainStateSerializer : IGrainStorageSerializer
         TypeInfoResolver = StateJson.Default.WithAddedModifier(RequireNothing),
     };
 
-    public BinaryData Serialize<T>(T? input) => BinaryData.FromBytes(JsonSerializer.SerializeToUtf8Bytes(input, Options.GetTypeInfo(typeof(T))));
+    public BinaryData Serialize<T>(T? input) => BinaryData.FromBytes(JsonSerializer.SerializeToUtf8Bytes(input, Options.GetTypeInfo<T?>()));
 
     public T Deserialize<T>(BinaryData input)
     {
         var json = input.ToMemory();
-        return (T)JsonSerializer.Deserialize(json.Span.StartsWith("{\"$"u8) ? WithoutTypes(json) : json.Span, Options.GetTypeInfo(typeof(T)))!;
+        return JsonSerializer.Deserialize(json.Span.StartsWith("{\"$"u8) ? WithoutTypes(json) : json.Span, Options.GetTypeInfo<T>())!;
     }
 
     /// <summary>Older rows lack even a required member if it is 0.</summary>

@@ -139,7 +139,7 @@ internal sealed class BackupCommand(AdminConsole console)
 
         if (parse.GetResult(_keep) is { Implicit: false })
         {
-            await console.Errors.WriteLineAsync("--keep has no effect on a file. Generations are kept with --to.");
+            await console.Errors.WriteLineAsync("--keep has no effect on a file. Generations are kept with --to.", CancellationToken.None);
         }
 
         var query = new BackupFileQuery { Channel = parse.GetValue(_channel), Partial = true };
@@ -147,7 +147,7 @@ internal sealed class BackupCommand(AdminConsole console)
         await using (file ?? throw new ErrorAnswerException(refusal!))
         {
             var (reader, line) = Save(file, path, isOfAll: query.Channel is null or ChannelPattern.All);
-            await console.Output.WriteAsync(line);
+            await console.Output.WriteAsync(line, CancellationToken.None);
             return await ReportAsync(parse, client, reader.TakenAt, reader.Remarks, cancellation);
         }
     }
@@ -160,11 +160,11 @@ internal sealed class BackupCommand(AdminConsole console)
         var generation = added.Generation;
         await console.Output.WriteLineAsync(
             $"Saved generation {generation.Name}. Streams: {generation.Streams.Count}, bytes: {generation.Bytes}, written: {added.WrittenBytes}, "
-            + $"generations removed: {added.Removed}");
+            + $"generations removed: {added.Removed}", CancellationToken.None);
         var exitCode = await ReportAsync(parse, client, generation.TakenAt, generation.Remarks, cancellation);
         if (added.PruneFailure is { } failure)
         {
-            await console.Errors.WriteLineAsync($"The generation is saved, but old ones were not all removed: {failure}");
+            await console.Errors.WriteLineAsync($"The generation is saved, but old ones were not all removed: {failure}", CancellationToken.None);
             return AdminExitCode.Refused;
         }
 
@@ -178,7 +178,7 @@ internal sealed class BackupCommand(AdminConsole console)
     private async Task<int> ReportAsync(
         ParseResult parse, AdminClient client, DateTimeOffset takenAt, IReadOnlyList<BackupRemark> remarks, CancellationToken cancellation)
     {
-        await console.Errors.WriteAsync(BackupPlace.Show(remarks));
+        await console.Errors.WriteAsync(BackupPlace.Show(remarks), CancellationToken.None);
         if (HasFault(remarks))
         {
             return AdminExitCode.Refused;
@@ -189,12 +189,12 @@ internal sealed class BackupCommand(AdminConsole console)
             if (parse.GetValue(_channel) is null or ChannelPattern.All
                 && await client.AskAsync(Operations.NoteBackup, new BackupSavedRequest { TakenAt = takenAt }, cancellation) is { IsSuccess: false } no)
             {
-                await console.Errors.WriteAsync($"The metric of the backup's age stays as it was. {AdminTables.Refusal(no)}");
+                await console.Errors.WriteAsync($"The metric of the backup's age stays as it was. {AdminTables.Refusal(no)}", CancellationToken.None);
             }
         }
         catch (HttpRequestException exception)
         {
-            await console.Errors.WriteLineAsync($"The metric of the backup's age stays as it was. {exception.Message}");
+            await console.Errors.WriteLineAsync($"The metric of the backup's age stays as it was. {exception.Message}", CancellationToken.None);
         }
 
         return AdminExitCode.Done;

@@ -178,7 +178,7 @@ internal sealed class ClusterCommand(AdminConsole console)
             }
             catch (HttpRequestException) when (isEnding)
             {
-                await console.Errors.WriteLineAsync($"{node} does not answer any more. Check the result on another node.");
+                await console.Errors.WriteLineAsync($"{node} does not answer any more. Check the result on another node.", CancellationToken.None);
                 return AdminExitCode.Done;
             }
             catch (HttpRequestException)
@@ -189,7 +189,7 @@ internal sealed class ClusterCommand(AdminConsole console)
             await Task.Delay(Pause, client.Time, cancellation);
         }
 
-        await console.Errors.WriteLineAsync($"Not done after {parse.GetValue(_timeout)} seconds; the server continues.");
+        await console.Errors.WriteLineAsync($"Not done after {parse.GetValue(_timeout)} seconds; the server continues.", CancellationToken.None);
         return AdminExitCode.Refused;
     }
 }

@@ -167,7 +167,7 @@ internal sealed class ConsumerCommand(AdminConsole console)
                     return answer;
                 }
 
-                await console.Errors.WriteAsync(AdminTables.Action(answer.Content));
+                await console.Errors.WriteAsync(AdminTables.Action(answer.Content), CancellationToken.None);
             }
         }
     }

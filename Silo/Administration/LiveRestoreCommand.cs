@@ -70,13 +70,15 @@ internal sealed class LiveRestoreCommand(AdminConsole console)
         // Keys and limits are the server's to check.
         using var check = new RestoreCheck(new RestoreTarget(console.Time.GetUtcNow()));
         await BackupPlace.RequireWholeAsync(missing, check, console.Output);
-        await console.Output.WriteLineAsync($"Backup {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}");
-        await console.Errors.WriteAsync(BackupPlace.Show(missing.Remarks) + BackupPlace.Show([.. warnings, .. check.ClosedCopies]));
+        await console.Output.WriteLineAsync(
+            $"Backup {missing.Name}. To restore: {missing.Streams.Count}, left out: {existing.Streams.Count}", CancellationToken.None);
+        await console.Errors.WriteAsync(BackupPlace.Show(missing.Remarks) + BackupPlace.Show([.. warnings, .. check.ClosedCopies]), CancellationToken.None);
         foreach (var step in plan.Steps)
         {
             await console.Output.WriteAsync(string.Concat(parse.GetValue(console.DryRun)
                 ? step.Select(static stream => $"Would restore {PayloadText.Escape(stream.Streams[0])}.\n")
-                : (await StreamUpload.SendAsync(client, step, cancellation)).Select(static answer => AdminTables.Action(answer.Content))));
+                : (await StreamUpload.SendAsync(client, step, cancellation)).Select(static answer => AdminTables.Action(answer.Content))),
+                CancellationToken.None);
         }
 
         return AdminExitCode.Done;

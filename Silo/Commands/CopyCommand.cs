@@ -78,12 +78,12 @@ internal sealed class CopyCommand(MessagingConsole console)
             {
                 var (line, last) = await CopyAsync(name, source, target, cancellation);
                 copied[name] = last;
-                await console.Output.WriteLineAsync(PayloadText.Escape($"{name}: {line}"));
+                await console.Output.WriteLineAsync(PayloadText.Escape($"{name}: {line}"), CancellationToken.None);
             }
             catch (IOException exception)
             {
                 failed.Add(name);
-                await console.Errors.WriteLineAsync(PayloadText.Escape($"{name}: {exception.Message}"));
+                await console.Errors.WriteLineAsync(PayloadText.Escape($"{name}: {exception.Message}"), CancellationToken.None);
             }
         }
 
@@ -92,7 +92,7 @@ internal sealed class CopyCommand(MessagingConsole console)
             if (await FindDifferenceAsync(name, last, source, target, cancellation) is { } difference)
             {
                 failed.Add(name);
-                await console.Errors.WriteLineAsync(PayloadText.Escape($"{name}: {difference}"));
+                await console.Errors.WriteLineAsync(PayloadText.Escape($"{name}: {difference}"), CancellationToken.None);
             }
         }
 

@@ -67,7 +67,7 @@ internal sealed class KeyValueCommand
         var name = parse.GetValue(_bucket)!;
         var config = new NatsKVConfig(name) { History = parse.GetValue(_history), MaxAge = parse.GetValue(_maxAge) };
         await buckets.CreateStoreAsync(config, cancellation);
-        await _console.Output.WriteLineAsync($"Created bucket {PayloadText.Escape(name)}");
+        await _console.Output.WriteLineAsync($"Created bucket {PayloadText.Escape(name)}", CancellationToken.None);
         return AdminExitCode.Done;
     }
 
@@ -78,7 +78,7 @@ internal sealed class KeyValueCommand
             : buckets.GetBucketNamesAsync(cancellation);
         await foreach (var name in names)
         {
-            await _console.Output.WriteLineAsync(PayloadText.Escape(name));
+            await _console.Output.WriteLineAsync(PayloadText.Escape(name), CancellationToken.None);
         }
 
         return AdminExitCode.Done;
@@ -99,7 +99,7 @@ internal sealed class KeyValueCommand
         if (!Console.IsOutputRedirected)
         {
             // In a terminal the prompt would stick to the value.
-            await _console.Output.WriteLineAsync();
+            await _console.Output.WriteLineAsync(CancellationToken.None);
         }
 
         return AdminExitCode.Done;
@@ -110,7 +110,7 @@ internal sealed class KeyValueCommand
         var value = await PubCommand.ReadMessageAsync(parse.GetValue(_value), cancellation);
         var store = await buckets.GetStoreAsync(parse.GetValue(_bucket)!, cancellation);
         var revision = await store.PutAsync(parse.GetValue(_key)!, value, cancellationToken: cancellation);
-        await _console.Output.WriteLineAsync(FormattableString.Invariant($"Stored revision {revision}"));
+        await _console.Output.WriteLineAsync(FormattableString.Invariant($"Stored revision {revision}"), CancellationToken.None);
         return AdminExitCode.Done;
     }
 
@@ -121,7 +121,8 @@ internal sealed class KeyValueCommand
         if (NatsKVStore.IsValidKey(key).Success && await LacksKeyAsync(buckets, bucket, key, cancellation))
         {
             // No failure: scripts delete keys without looking first.
-            await _console.Output.WriteLineAsync(PayloadText.Escape($"There is no key {key} in bucket {bucket}, so nothing was deleted."));
+            await _console.Output.WriteLineAsync(
+                PayloadText.Escape($"There is no key {key} in bucket {bucket}, so nothing was deleted."), CancellationToken.None);
             return AdminExitCode.Done;
         }
 
@@ -131,7 +132,7 @@ internal sealed class KeyValueCommand
         }
 
         await store.DeleteAsync(key, cancellationToken: cancellation);
-        await _console.Output.WriteLineAsync($"Deleted {PayloadText.Escape(key)}");
+        await _console.Output.WriteLineAsync($"Deleted {PayloadText.Escape(key)}", CancellationToken.None);
         return AdminExitCode.Done;
     }
 
@@ -145,7 +146,7 @@ internal sealed class KeyValueCommand
         var store = await buckets.GetStoreAsync(parse.GetValue(_bucket)!, cancellation);
         await foreach (var entry in store.HistoryAsync<byte[]>(parse.GetValue(_key)!, cancellationToken: cancellation))
         {
-            await _console.Output.WriteLineAsync(Describe(entry));
+            await _console.Output.WriteLineAsync(Describe(entry), CancellationToken.None);
         }
 
         return AdminExitCode.Done;
@@ -156,7 +157,7 @@ internal sealed class KeyValueCommand
         var store = await buckets.GetStoreAsync(parse.GetValue(_bucket)!, cancellation);
         await foreach (var entry in store.WatchAsync<byte[]>(parse.GetValue(_keys)!, cancellationToken: cancellation))
         {
-            await _console.Output.WriteLineAsync(Describe(entry));
+            await _console.Output.WriteLineAsync(Describe(entry), CancellationToken.None);
         }
 
         return AdminExitCode.Done;

@@ -116,7 +116,7 @@ internal sealed class MessagingConsole(TextWriter output, TextWriter errors, Fun
                 var exitCode = await acting;
                 if (await Task.WhenAny(refusal.Task, Task.Delay(RefusalWait, CancellationToken.None)) != refusal.Task)
                 {
-                    await output.WriteAsync(_result);
+                    await output.WriteAsync(_result, CancellationToken.None);
                     return exitCode;
                 }
             }

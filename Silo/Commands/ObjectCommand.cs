@@ -62,7 +62,7 @@ internal sealed class ObjectCommand
     {
         var name = parse.GetValue(_store)!;
         await stores.CreateObjectStoreAsync(name, cancellation);
-        await _console.Output.WriteLineAsync($"Created object store {PayloadText.Escape(name)}");
+        await _console.Output.WriteLineAsync($"Created object store {PayloadText.Escape(name)}", CancellationToken.None);
         return AdminExitCode.Done;
     }
 
@@ -74,7 +74,7 @@ internal sealed class ObjectCommand
             {
                 if (stream.StartsWith(StreamPrefix, StringComparison.Ordinal))
                 {
-                    await _console.Output.WriteLineAsync(PayloadText.Escape(stream[StreamPrefix.Length..]));
+                    await _console.Output.WriteLineAsync(PayloadText.Escape(stream[StreamPrefix.Length..]), CancellationToken.None);
                 }
             }
 
@@ -88,7 +88,7 @@ internal sealed class ObjectCommand
             table.Add(PayloadText.Escape(found.Name), found.Size.ToString(CultureInfo.InvariantCulture), TimeOf(found));
         }
 
-        await _console.Output.WriteAsync(table.ToString());
+        await _console.Output.WriteAsync(table.ToString(), CancellationToken.None);
         return AdminExitCode.Done;
     }
 
@@ -103,7 +103,8 @@ internal sealed class ObjectCommand
         var store = await stores.GetObjectStoreAsync(parse.GetValue(_store)!, cancellation);
         await using var content = File.OpenRead(path);
         var stored = await store.PutAsync(parse.GetValue(_givenName) ?? Path.GetFileName(path), content, cancellationToken: cancellation);
-        await _console.Output.WriteLineAsync(FormattableString.Invariant($"Stored {stored.Size} bytes as {PayloadText.Escape(stored.Name)}"));
+        await _console.Output.WriteLineAsync(
+            FormattableString.Invariant($"Stored {stored.Size} bytes as {PayloadText.Escape(stored.Name)}"), CancellationToken.None);
         return AdminExitCode.Done;
     }
 
@@ -154,7 +155,7 @@ internal sealed class ObjectCommand
         }
 
         await store.DeleteAsync(parse.GetValue(_object)!, cancellation);
-        await _console.Output.WriteLineAsync($"Deleted {PayloadText.Escape(parse.GetValue(_object)!)}");
+        await _console.Output.WriteLineAsync($"Deleted {PayloadText.Escape(parse.GetValue(_object)!)}", CancellationToken.None);
         return AdminExitCode.Done;
     }
 
@@ -164,7 +165,7 @@ internal sealed class ObjectCommand
         await foreach (var change in store.WatchAsync(cancellationToken: cancellation))
         {
             var what = change.Deleted ? "deleted" : FormattableString.Invariant($"{change.Size} bytes");
-            await _console.Output.WriteLineAsync($"[{PayloadText.Escape(change.Name)} {TimeOf(change)}] {what}");
+            await _console.Output.WriteLineAsync($"[{PayloadText.Escape(change.Name)} {TimeOf(change)}] {what}", CancellationToken.None);
         }
 
         return AdminExitCode.Done;

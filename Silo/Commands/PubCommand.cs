@@ -58,7 +58,7 @@ internal sealed class PubCommand(MessagingConsole console)
         {
             await using var channels = await console.OpenChannelsAsync(parse, nats, clientId: null, cancellation);
             await channels.PublishAsync(subject, message, cancellationToken: cancellation);
-            await console.Output.WriteLineAsync($"Stored {message.Length} bytes in channel {PayloadText.Escape(subject)}");
+            await console.Output.WriteLineAsync($"Stored {message.Length} bytes in channel {PayloadText.Escape(subject)}", CancellationToken.None);
         }
         else
         {

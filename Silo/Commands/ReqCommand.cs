@@ -57,7 +57,7 @@ internal sealed class ReqCommand(MessagingConsole console)
                 parse.GetValue(_headers),
                 replyOpts: new NatsSubOpts { Timeout = nats.Opts.RequestTimeout, ThrowIfNoResponders = true },
                 cancellationToken: cancellation);
-            await console.Output.WriteLineAsync(PayloadText.Of(answer.Data));
+            await console.Output.WriteLineAsync(PayloadText.Of(answer.Data), CancellationToken.None);
             return parse.GetValue(_fails) && IsError(answer) ? AdminExitCode.Refused : AdminExitCode.Done;
         }
         catch (NatsNoRespondersException)

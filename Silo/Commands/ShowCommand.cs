@@ -49,13 +49,13 @@ internal sealed class ShowCommand
         var name = parse.GetValue(_channel)!;
         if (parse.Tokens.Any(static token => token is { Type: TokenType.Option, Value: "--json" }))
         {
-            await _console.Errors.WriteLineAsync("This command prints only text. For JSON: bayou channel search --json");
+            await _console.Errors.WriteLineAsync("This command prints only text. For JSON: bayou channel search --json", CancellationToken.None);
         }
 
         await using var channels = await _console.OpenChannelsAsync(parse, nats, clientId: null, cancellation);
         if (await channels.IsEmptyAsync(name, cancellation))
         {
-            await _console.Errors.WriteLineAsync($"Channel {PayloadText.Escape(name)} is empty.");
+            await _console.Errors.WriteLineAsync($"Channel {PayloadText.Escape(name)} is empty.", CancellationToken.None);
             return AdminExitCode.Done;
         }
 
@@ -73,20 +73,21 @@ internal sealed class ShowCommand
 
         if (newest is null)
         {
-            await _console.Errors.WriteLineAsync($"Channel {PayloadText.Escape(name)} is empty: nothing came within {Silence.TotalSeconds} s.");
+            await _console.Errors.WriteLineAsync(
+                $"Channel {PayloadText.Escape(name)} is empty: nothing came within {Silence.TotalSeconds} s.", CancellationToken.None);
             return AdminExitCode.Done;
         }
 
         // A start after the newest message would wait for future messages.
         if (await ChooseAsync(parse, channels, newest, cancellation) is not { } start)
         {
-            await _console.Errors.WriteLineAsync("There are no such messages.");
+            await _console.Errors.WriteLineAsync("There are no such messages.", CancellationToken.None);
             return AdminExitCode.Done;
         }
 
         await foreach (var message in ReadUpToAsync(channels, name, start, newest.Sequence, cancellation))
         {
-            await _console.Output.WriteLineAsync(SubCommand.Describe(message));
+            await _console.Output.WriteLineAsync(SubCommand.Describe(message), CancellationToken.None);
         }
 
         return AdminExitCode.Done;

@@ -81,7 +81,7 @@ internal sealed class SubCommand
         await foreach (var message in subscription.Msgs.ReadAllAsync(cancellation))
         {
             var headers = string.Concat((message.Headers ?? []).Select(static header => $" {header.Key}: {header.Value}"));
-            await _console.Output.WriteLineAsync($"[{PayloadText.Escape(message.Subject + headers)}] {PayloadText.Of(message.Data)}");
+            await _console.Output.WriteLineAsync($"[{PayloadText.Escape(message.Subject + headers)}] {PayloadText.Of(message.Data)}", CancellationToken.None);
             if (--left == 0)
             {
                 break;
@@ -100,7 +100,7 @@ internal sealed class SubCommand
         await using var channels = await _console.OpenChannelsAsync(parse, nats, clientId, cancellation);
         if (!await channels.ExistsAsync(channel, cancellation))
         {
-            await _console.Errors.WriteLineAsync($"There is no channel {PayloadText.Escape(channel)} yet: it begins now.");
+            await _console.Errors.WriteLineAsync($"There is no channel {PayloadText.Escape(channel)} yet: it begins now.", CancellationToken.None);
         }
 
         var left = parse.GetValue(_count);
@@ -121,7 +121,7 @@ internal sealed class SubCommand
         await ListenAsync(channel);
         await foreach (var message in subscription.WithCancellation(cancellation))
         {
-            await _console.Output.WriteLineAsync(Describe(message));
+            await _console.Output.WriteLineAsync(Describe(message), CancellationToken.None);
             if (--left == 0)
             {
                 await subscription.StopReceivingAsync();

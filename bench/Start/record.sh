@@ -9,8 +9,8 @@ WORK=$(mktemp -d)
 ROOT=$(cd "$(dirname "$0")/../.." && pwd)
 PROFILE=$(realpath -m "${COUNTS:-$ROOT/Silo/Start.mibc}")
 SERVER=$(realpath -m "${1:-$WORK/program/bayou}")
-LOAD=$(realpath -m "${2:-$ROOT/bench/Load/bin/Release/net10.0/bayou-load}")
-HOOK=$(realpath -m "${3:-$ROOT/bench/Start/bin/Release/net10.0/Bayou.Start.dll}")
+LOAD=$(realpath -m "${2:-$ROOT/bench/Load/bin/Release/net11.0/bayou-load}")
+HOOK=$(realpath -m "${3:-$ROOT/bench/Start/bin/Release/net11.0/Bayou.Start.dll}")
 readonly WORK ROOT PROFILE SERVER LOAD HOOK
 pids=() starts=0 recording=("START_RECORDS=$WORK" "DOTNET_STARTUP_HOOKS=$HOOK")
 trap 'kill -9 "${pids[@]}" 2>/dev/null || true; rm -rf "$WORK"' EXIT

@@ -1,4 +1,4 @@
-#:sdk Aspire.AppHost.Sdk@13.6.5
+#:sdk Aspire.AppHost.Sdk@17.0.3
 #:package Bayou.Aspire@0.5.0
 #:property NoWarn=$(NoWarn);ASPIRECSHARPAPPS001;ASPIRE010
 

@@ -51,7 +51,7 @@ public sealed class MonitoringTests(ServerPair servers) : IClassFixture<ServerPa
         var server = kind == ServerKind.Oracle ? await servers.OracleAsync() : await servers.GatewayAsync();
         using var receiver = await server.ConnectAsync();
         using var publisher = await server.ConnectAsync();
-        var page = "connz?cid=" + JsonDocument.Parse(receiver.Info["INFO ".Length..]).RootElement.GetProperty("client_id").GetInt64();
+        var page = "connz?cid=" + JsonElement.Parse(receiver.Info["INFO ".Length..]).GetProperty("client_id").GetInt64();
         await receiver.RoundTripAsync(RawClient.Quiet + "SUB activity 1\r\n");
         var subscribed = await GetLastActivityAsync(server, page);
         await receiver.RoundTripAsync();
@@ -169,8 +169,8 @@ public sealed class MonitoringTests(ServerPair servers) : IClassFixture<ServerPa
     {
         using var oracle = await (await servers.OracleAsync()).ConnectAsync();
         using var gateway = await (await servers.GatewayAsync()).ConnectAsync();
-        var expected = JsonDocument.Parse(oracle.Info["INFO ".Length..]).RootElement;
-        var actual = JsonDocument.Parse(gateway.Info["INFO ".Length..]).RootElement;
+        var expected = JsonElement.Parse(oracle.Info["INFO ".Length..]);
+        var actual = JsonElement.Parse(gateway.Info["INFO ".Length..]);
         JsonShape.AssertHasAllOf(expected, actual, "INFO");
         Assert.Equal("2.14.5", actual.GetProperty("version").GetString());
         Assert.Matches("^N[A-Z2-7]{55}$", actual.GetProperty("server_id").GetString());
@@ -194,7 +194,7 @@ public sealed class MonitoringTests(ServerPair servers) : IClassFixture<ServerPa
         await second.RoundTripAsync(Script);
         (var code, var body) = await GetAsync(server, page);
         Assert.Equal(HttpStatusCode.OK, code);
-        return JsonDocument.Parse(body).RootElement;
+        return JsonElement.Parse(body);
     }
 
     private static async Task<(HttpStatusCode Code, string Body)> GetAsync(TestServer server, string page)

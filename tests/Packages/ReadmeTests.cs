@@ -35,7 +35,7 @@ public sealed class ReadmeTests
         });
         await server.ReadyAsync(2 * Timeouts.Long);
 
-        var bayou = Path.Combine(clone, "Silo/bin/Release/net10.0/bayou");
+        var bayou = Path.Combine(clone, "Silo/bin/Release/net11.0/bayou");
         var steps = blocks.Single(static block => block.StartsWith("\n" + Prompt, StringComparison.Ordinal)).Split(Prompt)[1..];
         Assert.NotEmpty(steps);
         foreach (var step in steps)

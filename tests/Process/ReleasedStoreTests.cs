@@ -19,7 +19,7 @@ public sealed class ReleasedStoreTests
         var folder = await UnpackAsync(name, directory);
         await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path });
 
-        var expected = JsonDocument.Parse(await File.ReadAllTextAsync(Path.Combine(folder, name + ".json"), TestContext.Current.CancellationToken)).RootElement;
+        var expected = JsonElement.Parse(await File.ReadAllTextAsync(Path.Combine(folder, name + ".json"), TestContext.Current.CancellationToken));
         var channels = (await server.GetPageAsync("/streaming/channelsz?subs=1&limit=100")).GetProperty("channels").EnumerateArray().ToList();
         Assert.Equal(
             expected.GetProperty("channels").EnumerateObject().ToDictionary(static channel => channel.Name, static channel => channel.Value.GetInt32()),

@@ -40,7 +40,7 @@ internal sealed class StreamBackupWriter : IDisposable
     {
         _stream = stream.Config.Name;
         _keepsAcknowledged = stream.Config.Retention == RetentionPolicy.Limits;
-        _hasSources = stream.Config.Mirror is null && stream.Config.Origins.Any();
+        _hasSources = stream.Config.Mirror is null && stream.Config.Origins.Count > 0;
         _tar = new TarWriter(_files, TarEntryFormat.Pax, leaveOpen: true);
         _hash = BlockRecord.HashOf(_stream, _blockCount);
         Output.Write(S2Format.Start);

@@ -304,7 +304,8 @@ internal sealed partial class ClientSession : IDisposable
         await GiveTimeAsync(Connection.Closing, Timeout);
     }
 
-    private Task<Task> GiveTimeAsync(Task task, TimeSpan timeout) => Task.WhenAny(task, Task.Delay(timeout, _services.Time));
+    private async Task GiveTimeAsync(Task task, TimeSpan timeout) =>
+        await task.WaitAsync(timeout, _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 }
 
 /// <summary>Requests of one connection that are answered by another part of this server.</summary>

@@ -35,7 +35,7 @@ public static class GoQuote
         }
         else if (IsPrintable(rune))
         {
-            text.Append(rune.ToString());
+            text.Append(rune);
         }
         else if (rune.Value is < ' ' or 0x7f)
         {

@@ -215,8 +215,10 @@ public sealed partial class ConnectionReader : IReadControl
     private async Task SlowAsync(UserSeat seat, TimeSpan pause)
     {
         var begun = _services.Time.GetTimestamp();
-        await HoldAsync(Task.WhenAny(seat.Left, Task.Delay(TimerRange.Fit(pause), _services.Time)), TimeSpan.MaxValue);
+        await HoldAsync(PauseAsync(), TimeSpan.MaxValue);
         _connection.Statistics.SlowedFor += _services.Time.GetElapsedTime(begun);
+
+        async Task PauseAsync() => await seat.Left.WaitAsync(TimerRange.Fit(pause), _services.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     /// <summary>Whether to continue on the thread pool. The loop returns to the socket event thread with the next read that has to wait for bytes.</summary>

@@ -15,7 +15,7 @@ internal sealed class ConfigFiles
     private ConfigFiles(ConfigMap? nats, ConfigMap? streaming) => (_nats, _streaming) = (nats, streaming);
 
     /// <summary>Whether files were given, and have no entry at all.</summary>
-    public bool AreEmpty => _nats is not null && _streaming is not null && !_nats.Entries.Any() && !_streaming.Entries.Any();
+    public bool AreEmpty => _nats is { Entries: [] } && _streaming is { Entries: [] };
 
     /// <summary>Parses the files; syntax errors go to the report.</summary>
     public static ConfigFiles Read(string? natsPath, string? streamingPath, ConfigReadContext context, ConfigReport report)

@@ -38,7 +38,7 @@ internal sealed class ChaosPublisher(IChaosPublisher session, ChaosHistory histo
             BeginConnection();
             (var answers, var payloads) = Publish(1);
             var acknowledged = answers[0];
-            if (await Task.WhenAny(acknowledged, Task.Delay(AnswerBudget)) == acknowledged && await acknowledged)
+            if (await acknowledged.EndsWithinAsync(AnswerBudget) && await acknowledged)
             {
                 return payloads[0];
             }
@@ -70,10 +70,10 @@ internal sealed class ChaosPublisher(IChaosPublisher session, ChaosHistory histo
         {
             var begun = Stopwatch.GetTimestamp();
             var all = Task.WhenAll(Publish(Burst).Acknowledged);
-            var ended = await Task.WhenAny(all, _interrupted.Task, Task.Delay(Calm.AnswerLimit));
-            if (ended != all || (await all).Contains(false))
+            var isInTime = await Task.WhenAny(all, _interrupted.Task).EndsWithinAsync(Calm.AnswerLimit);
+            if (!isInTime || !all.IsCompleted || (await all).Contains(false))
             {
-                if (ended != all && ended != _interrupted.Task)
+                if (!isInTime)
                 {
                     session.Drop();
                     if (history.Calm.Since(begun) >= Calm.AnswerLimit)

@@ -49,7 +49,7 @@ internal sealed class StreamPublisher : IChaosPublisher
     public async Task<(ulong Sequence, int Error)?> PublishAsync(string subject, string headers, byte[] payload, TimeSpan timeout)
     {
         _connection.Send(Encode(subject, headers, payload, out var answer));
-        return await Task.WhenAny(answer, Task.Delay(timeout)) == answer ? Read(await answer) : null;
+        return await answer.EndsWithinAsync(timeout) ? Read(await answer) : null;
     }
 
     public void Drop() => _connection.Drop();

@@ -37,7 +37,14 @@ public static class ReleasedServer
         var unfinished = kept + ".unfinished";
         await Programs.RunAsync(["git", "archive", "--output", sources.File("sources.tar"), commit], root);
         await Programs.RunAsync(["tar", "-xf", "sources.tar"], sources.Path);
-        string[] build = ["dotnet", "build", "Silo/Silo.csproj", "-c", "Release", "-v", "quiet", "-p:RunAnalyzers=false", "-o", unfinished];
+
+        // A release names an older SDK and runtime than this machine needs to have. So this SDK builds it, and it gets its own runtime from NuGet.
+        File.Delete(sources.File("global.json"));
+        string[] build =
+        [
+            "dotnet", "build", "Silo/Silo.csproj", "-c", "Release", "-v", "quiet", "--use-current-runtime", "--self-contained",
+            "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-o", unfinished,
+        ];
         await Programs.RunAsync(build, sources.Path, BuildBudget);
         Directory.Move(unfinished, kept);
     }

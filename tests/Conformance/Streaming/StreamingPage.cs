@@ -23,7 +23,7 @@ internal static class StreamingPage
         }
 
         answer.EnsureSuccessStatusCode();
-        return JsonDocument.Parse(await answer.Content.ReadAsStringAsync()).RootElement;
+        return JsonElement.Parse(await answer.Content.ReadAsStringAsync());
     }
 
     /// <summary>Waits until a page shows the expected state, by reading it again and again.</summary>

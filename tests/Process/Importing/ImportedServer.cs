@@ -37,7 +37,7 @@ internal sealed class ImportedServer : IAsyncDisposable
 
     /// <summary>Body of a page of the streaming side.</summary>
     public async Task<JsonElement> GetAsync(string page) =>
-        JsonDocument.Parse(await _http.GetStringAsync(new Uri($"/streaming/{page}", UriKind.Relative))).RootElement;
+        JsonElement.Parse(await _http.GetStringAsync(new Uri($"/streaming/{page}", UriKind.Relative)));
 
     /// <summary>Checks that a new subscriber gets all messages of a channel, with sequences, times, replies and data.</summary>
     public static async Task RequireReplayAsync(StanClient reader, string channel, IReadOnlyList<JsonElement> expected)

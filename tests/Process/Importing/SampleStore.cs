@@ -19,7 +19,7 @@ internal sealed partial class SampleStore
     {
         _folder = Path.Combine(Root, name);
         Name = name;
-        Expected = JsonDocument.Parse(File.ReadAllText(Path.Combine(_folder, "expected.json"))).RootElement;
+        Expected = JsonElement.Parse(File.ReadAllText(Path.Combine(_folder, "expected.json")));
     }
 
     public string Name { get; }

@@ -58,10 +58,10 @@ internal sealed class LiveSubscriber : IAsyncDisposable
             caughtUp = _caughtUp.Task;
         }
 
-        var first = await Task.WhenAny(caughtUp, _failed.Task, Task.Delay(Timeouts.Long));
-        if (first == _failed.Task)
+        await Task.WhenAny(caughtUp, _failed.Task).EndsWithinAsync(Timeouts.Long);
+        if (!caughtUp.IsCompleted && _failed.Task.IsCompleted)
         {
-            await first;
+            await _failed.Task;
         }
 
         lock (_receiving)

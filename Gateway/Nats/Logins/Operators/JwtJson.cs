@@ -28,9 +28,9 @@ internal sealed partial class JwtJson : JsonSerializerContext
     private static JsonSerializerOptions Reading =>
         field ??= new(Default.Options) { RespectNullableAnnotations = true, TypeInfoResolver = Default.WithAddedModifier(TakeNullForNothing) };
 
-    public static JsonTypeInfo<T> ToRead<T>() => (JsonTypeInfo<T>)Reading.GetTypeInfo(typeof(T));
+    public static JsonTypeInfo<T> ToRead<T>() => Reading.GetTypeInfo<T>();
 
-    public static JsonTypeInfo<T> ToWrite<T>() => (JsonTypeInfo<T>)Default.Options.GetTypeInfo(typeof(T));
+    public static JsonTypeInfo<T> ToWrite<T>() => Default.Options.GetTypeInfo<T>();
 
     /// <summary>Treats null as the default value of a property, because the NATS tools write empty lists and records as null.</summary>
     private static void TakeNullForNothing(JsonTypeInfo type)

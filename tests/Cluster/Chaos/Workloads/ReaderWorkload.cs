@@ -39,7 +39,7 @@ internal sealed class ReaderWorkload() : Workload("pull and push consumers")
             stream.PublishAsync(AnyClient(random), random.Next(50, 500), new Random(random.Next()))));
         while (!publishing.IsCompleted)
         {
-            await Task.WhenAny(publishing, Task.Delay(random.Next(1000)));
+            await publishing.EndsWithinAsync(TimeSpan.FromMilliseconds(random.Next(1000)));
             await (random.Next(3) == 0 ? stream.ChangeReplicasAsync(AnyClient(random), random) : stream.RemoveSomeAsync(AnyClient(random), random));
         }
 

@@ -225,7 +225,7 @@ public sealed class RemovalPlacementTests
         var cancellation = new MetadataCommand { CancelMove = new() { Group = moving.Group.Value, Silos = { new ReplicaId(moving.Replicas[0]).Silo.Value } } }
             .ToByteArray();
         cluster.Loses = frame => frame.Span.IndexOf(cancellation) >= 0;
-        Task adding = Task.CompletedTask;
+        var adding = Task.CompletedTask;
         await MemoryCluster.InsistAsync(async () =>
         {
             var isAdmitted = await asked.Host.Metadata.QueryAsync(static machine => !machine.Silos.Leaving.Any());

@@ -51,7 +51,7 @@ internal sealed class RecordedServer
     {
         var index = Path.Combine(Root, name, "index.json");
         return File.Exists(index)
-            ? JsonDocument.Parse(File.ReadAllText(index)).RootElement.EnumerateArray().Select(ReadRequest)
+            ? JsonElement.Parse(File.ReadAllText(index)).EnumerateArray().Select(ReadRequest)
             : [];
     }
 
@@ -70,7 +70,7 @@ internal sealed class RecordedServer
         entry.GetProperty("status").GetInt32(),
         entry.GetProperty("file").GetString()!);
 
-    private JsonElement Read(string file) => JsonDocument.Parse(File.ReadAllText(Path.Combine(_folder, file))).RootElement;
+    private JsonElement Read(string file) => JsonElement.Parse(File.ReadAllText(Path.Combine(_folder, file)));
 
     private static List<JsonElement> List(JsonElement owner, string name) =>
         owner.TryGetProperty(name, out var list) ? [.. list.EnumerateArray()] : [];

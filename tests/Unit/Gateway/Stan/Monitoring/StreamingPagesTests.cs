@@ -71,7 +71,7 @@ public sealed class StreamingPagesTests
     {
         var browser = new Browser(new FakeMonitoring());
         browser.Time.Advance(TimeSpan.FromSeconds(3 * 3600 + 61.5));
-        var page = JsonDocument.Parse((await browser.GetAsync("/streaming/serverz")).Body).RootElement;
+        var page = JsonElement.Parse((await browser.GetAsync("/streaming/serverz")).Body);
 
         Assert.Equal("2026-03-04T05:06:07Z", page.GetProperty("start_time").GetString());
         Assert.Equal("2026-03-04T08:07:08.5Z", page.GetProperty("now").GetString());
@@ -130,5 +130,5 @@ public sealed class StreamingPagesTests
     }
 
     private static async Task<JsonElement> GetPageAsync(FakeMonitoring monitoring, string target) =>
-        JsonDocument.Parse((await new Browser(monitoring).GetAsync(target)).Body).RootElement;
+        JsonElement.Parse((await new Browser(monitoring).GetAsync(target)).Body);
 }
