@@ -46,7 +46,7 @@ public sealed class VirtualThreadPool
         Thread.Sleep(Timeout.Infinite);
     }
 
-    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "ExecuteFromThreadPool")]
+    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "ExecuteDirectly")]
     private static extern void Execute(Task task, Thread thread);
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "set_IsThreadPoolThread")]
