@@ -54,6 +54,7 @@ public sealed class WebSocketTests(TestCertificates certificates, NodePrograms p
     [Theory]
     [InlineData(Upgrade + "|Connection: keep-alive, Upgrade|Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==|Sec-WebSocket-Version: 13", 101)]
     [InlineData(Upgrade + "|Connection: Upgrade|Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==|Sec-WebSocket-Version: 12", 400)]
+    [InlineData(Upgrade + "|Connection: Upgrade|Sec-WebSocket-Key: AQIDBAUGBwgJCgsMDQ4PEC==|Sec-WebSocket-Version: 13", 101)] // Its last bits are not 0.
     [InlineData(Upgrade + "|Connection: Upgrade|Sec-WebSocket-Version: 13", 400)]
     [InlineData("GET / HTTP/1.1|Host: a", 400)]
     [InlineData("POST / HTTP/1.1|Host: a|Content-Length: 0", 405)]

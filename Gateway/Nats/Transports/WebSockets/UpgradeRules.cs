@@ -62,7 +62,9 @@ internal static class UpgradeRules
     /// <summary>Whether the other side is a server that connects as a leaf node.</summary>
     public static bool AsksForLeaves(UpgradeRequest request) => request.Path.Split('?')[0].EndsWith("/leafnode", StringComparison.Ordinal);
 
-    private static bool IsKey(string text) => Convert.TryFromBase64String(text, new byte[KeyBytes + 2], out var count) && count == KeyBytes;
+    /// <summary>The padding is read as two more bytes. The decoder would refuse spare bits other than 0 before it, which nats-server takes.</summary>
+    private static bool IsKey(string text) =>
+        text is [.. var digits, '=', '='] && Convert.TryFromBase64String(digits + "AA", new byte[KeyBytes + 2], out var count) && count == KeyBytes + 2;
 
     /// <summary>Why the request's origin is refused; null if it is allowed. A request without an origin passes: only browsers send and enforce one.</summary>
     private static string? RefuseOrigin(UpgradeRequest request, WebSocketOptions options, bool isEncrypted)
