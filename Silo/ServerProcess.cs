@@ -149,7 +149,7 @@ internal static class ServerProcess
             return Fail($"Restart failed: {ProcessImage.StartAnew(await restart)}");
         }
 
-        return isStopped ? 0 : Exit(server, exitCode: 0);
+        return isStopped ? 0 : Exit(server, HasFailedService(server) ? Failed : 0);
     }
 
     /// <summary>
@@ -222,7 +222,7 @@ internal static class ServerProcess
         {
             await server.StopAsync().WaitAsync(StopLimit, time);
         }
-        catch (Exception exception) when (IsHarmlessToStop(exception))
+        catch (Exception exception) when (IsHarmlessToStop(exception) || HasFailedService(server))
         {
             // Orleans refuses to stop a silo that was still starting, and waits for a quorum with one that has started. All that was acknowledged is on disk.
         }
@@ -230,6 +230,10 @@ internal static class ServerProcess
         static bool IsHarmlessToStop(Exception failure) => new AggregateException(failure).Flatten().InnerExceptions.All(
             static cause => cause.GetBaseException() is InvalidOperationException or TimeoutException or OperationCanceledException);
     }
+
+    /// <summary>The host has logged such a failure and stops because of it. Its stop then throws the same exception.</summary>
+    private static bool HasFailedService(IHost server) =>
+        server.Services.GetServices<IHostedService>().Any(static service => service is BackgroundService { ExecuteTask.IsFaulted: true });
 
     /// <summary>Closes and removes the store that a failed start has made, so that a mistyped command leaves nothing in the working folder.</summary>
     private static async Task RemoveNewStoreAsync(StoreLocation? place, bool mayBeKnown, Func<Task> close)

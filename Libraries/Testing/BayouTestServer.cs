@@ -44,8 +44,14 @@ public sealed class BayouTestServer : IAsyncDisposable
     /// <summary>Stops it; what it held is gone.</summary>
     public async ValueTask DisposeAsync()
     {
-        await _host.StopAsync();
-        await DisposeAsync(_host);
+        try
+        {
+            await _host.StopAsync();
+        }
+        finally
+        {
+            await DisposeAsync(_host);
+        }
     }
 
     private static ValueTask DisposeAsync(IHost host) => ((IAsyncDisposable)host).DisposeAsync();

@@ -26,6 +26,28 @@ public sealed class PartialStartTests
         Assert.Null(await Record.ExceptionAsync(() => ServerProcess.StopPartlyStartedAsync(server, TimeProvider.System)));
     }
 
+    [Fact]
+    public async Task ServiceThatHasFailed_DoesNotCrashTheStop()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(settings: null);
+        using var service = new FailingService();
+        builder.Services.AddSingleton<IHostedService>(service);
+        using var server = builder.Build();
+        var stopping = server.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+        await server.StartAsync(TestContext.Current.CancellationToken);
+        service.Work.SetException(new IOException("The disk is gone."));
+        await Task.Delay(Timeout.Infinite, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+        Assert.Null(await Record.ExceptionAsync(() => ServerProcess.StopPartlyStartedAsync(server, TimeProvider.System)));
+    }
+
+    private sealed class FailingService : BackgroundService
+    {
+        public TaskCompletionSource Work { get; } = new();
+
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => Work.Task;
+    }
+
     private sealed class StuckService : IHostedService
     {
         public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
