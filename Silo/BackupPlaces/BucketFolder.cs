@@ -15,6 +15,9 @@ internal sealed class BucketFolder : IBackupFolder
     /// <summary>The library repeats a request until the answer begins, as <c>AWS_MAX_ATTEMPTS</c> allows, but not a download that breaks off later.</summary>
     private const int MaxDownloads = 4;
 
+    /// <summary>The library's own retries are over after a fifth of a second. Each pause is up to twice the one before, so ours last some seconds.</summary>
+    private const int LibraryRetries = 2, Retries = 7;
+
     private readonly AmazonS3Client _s3;
     private readonly TimeProvider _time;
     private readonly CancellationToken _cancellation;
@@ -40,15 +43,20 @@ internal sealed class BucketFolder : IBackupFolder
         var address = Environment.GetEnvironmentVariable("AWS_ENDPOINT_URL_S3") ?? Environment.GetEnvironmentVariable("AWS_ENDPOINT_URL");
         try
         {
-            var s3 = new AmazonS3Client(string.IsNullOrEmpty(address) ? new AmazonS3Config() : new AmazonS3Config
+            var config = string.IsNullOrEmpty(address) ? new AmazonS3Config() : new AmazonS3Config
             {
                 ServiceURL = address,
                 ForcePathStyle = true,
                 AuthenticationRegion = Environment.GetEnvironmentVariable("AWS_REGION"),
                 RequestChecksumCalculation = RequestChecksumCalculation.WHEN_REQUIRED,
                 ResponseChecksumValidation = ResponseChecksumValidation.WHEN_REQUIRED,
-            });
-            return new BucketFolder(url, s3, TimeProvider.System, cancellation);
+            };
+            if (config.MaxErrorRetry == LibraryRetries && Environment.GetEnvironmentVariable("AWS_MAX_ATTEMPTS") is null)
+            {
+                config.MaxErrorRetry = Retries;
+            }
+
+            return new BucketFolder(url, new AmazonS3Client(config), TimeProvider.System, cancellation);
         }
         catch (AmazonClientException exception)
         {
@@ -102,7 +110,7 @@ internal sealed class BucketFolder : IBackupFolder
     {
         _lock?.Check();
         return _requests.TransferAsync(bytes.Length, end => _s3.PutObjectAsync(
-            new PutObjectRequest { BucketName = _bucket, Key = _prefix + name, InputStream = new MemoryStream(bytes.ToArray()), UseChunkEncoding = false },
+            new PutObjectRequest { BucketName = _bucket, Key = _prefix + name, InputStream = new ReadOnlyMemoryStream(bytes), UseChunkEncoding = false },
             end));
     });
 
