@@ -55,7 +55,7 @@ public sealed class StoreWatch : IDisposable
     /// <summary>Epoch of the owner that was seen last.</summary>
     internal long Epoch => _seen?.Epoch ?? 0;
 
-    /// <summary>Whether a restore was seen, and no owner has made up for it since. The owner's row is that of the dump then, and messages may be missing.</summary>
+    /// <summary>Whether a restore was seen, and no owner has made up for it since. Messages may be missing then.</summary>
     internal bool IsRestored { get; private set; }
 
     /// <summary>Name that the owning server gives itself; empty if the store never had an owner.</summary>

@@ -47,15 +47,8 @@ internal static partial class ProcessImage
         }
 
         Environment.SetEnvironmentVariable(PredecessorVariable, null);
-        try
-        {
-            using var predecessor = Process.GetProcessById(id);
-            predecessor.WaitForExit(DrainTimeout);
-        }
-        catch (ArgumentException)
-        {
-            // Gone already.
-        }
+        using var predecessor = Process.TryGetProcessById(id, out var running) ? running : null;
+        predecessor?.WaitForExit(DrainTimeout);
     }
 
     /// <summary>

@@ -63,19 +63,18 @@ public sealed partial class SourceMonitor : IDisposable
 
         public int Total { get; init; }
 
-        public IReadOnlyList<string> Names { get; set; } = [];
+        public IReadOnlyList<string> Names { get; init; } = [];
 
-        public IReadOnlyList<MonitoredChannel> Channels { get; set; } = [];
+        public IReadOnlyList<MonitoredChannel> Channels { get; init; } = [];
 
-        public IReadOnlyList<Client> Clients { get; set; } = [];
+        public IReadOnlyList<Client> Clients { get; init; } = [];
     }
 
     private sealed record Client
     {
-        public string Id { get; set; } = "";
+        public string Id { get; init; } = "";
     }
 
-    /// <summary>A property with a default has <c>set</c>: with <c>init</c>, generated code would overwrite the default if the page lacks the field.</summary>
     [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata, PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower)]
     [JsonSerializable(typeof(Page))]
     private sealed partial class PageJson : JsonSerializerContext;
@@ -95,7 +94,7 @@ public sealed record MonitoredChannel
     /// <summary>Number of messages that the channel holds now.</summary>
     public long Msgs { get; init; }
 
-    public IReadOnlyList<MonitoredSubscription> Subscriptions { get; set; } = [];
+    public IReadOnlyList<MonitoredSubscription> Subscriptions { get; init; } = [];
 }
 
 /// <summary>A subscription as the monitoring of its server shows it.</summary>
@@ -103,13 +102,13 @@ public sealed record MonitoredSubscription
 {
     public required string ClientId { get; init; }
 
-    public string Inbox { get; set; } = "";
+    public string Inbox { get; init; } = "";
 
     /// <summary>The durable name of a subscription outside a queue group.</summary>
-    public string DurableName { get; set; } = "";
+    public string DurableName { get; init; } = "";
 
     /// <summary>Name of the queue group; <c>durable:group</c> for a durable group.</summary>
-    public string QueueName { get; set; } = "";
+    public string QueueName { get; init; } = "";
 
     public bool IsDurable { get; init; }
 

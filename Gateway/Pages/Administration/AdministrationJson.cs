@@ -29,7 +29,7 @@ namespace Bayou.Gateway.Pages.Administration;
 [JsonSerializable(typeof(SummaryReport))]
 internal sealed partial class AnswerJson : JsonSerializerContext;
 
-/// <summary>The bodies of all actions. A property that a body lacks is null, false or 0, whatever its initializer says.</summary>
+/// <summary>The bodies of all actions.</summary>
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Metadata,
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,

@@ -4,10 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Bayou.Gateway.Logins.Operators;
 
-/// <summary>
-/// The JSON of JWTs. Claims are never changed, but their properties have <c>set</c>: with <c>init</c>, generated code would overwrite the default of each
-/// one that a JWT lacks.
-/// </summary>
+/// <summary>The JSON of JWTs. Claims are never changed, but their properties have <c>set</c>, which <see cref="TakeNullForNothing"/> wraps.</summary>
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Metadata,
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,

@@ -22,7 +22,7 @@ internal sealed record RouteInfo
     /// <inheritdoc cref="StreamingIdKey"/>
     public const string StartedKey = "started";
 
-    // The generated reader sets a text that the JSON lacks to null, whatever its initial value is.
+    // A peer may send null for a text.
     [JsonPropertyName("server_id")]
     public string ServerId { get => field ?? ""; init; }
 
