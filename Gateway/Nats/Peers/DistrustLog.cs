@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Peers;
 
 /// <summary>
-/// Logs the servers that hang up between the TLS handshake and their first line, as a Bayou does that refuses this server's certificate. They come back
-/// every second, and a health probe can look the same, so each address is an error once an hour, and only a few are. Any thread.
+/// Logs the servers that hang up between the TLS handshake and their first line, as earlier releases do that refuse this server's certificate. They come
+/// back every second, and a health probe can look the same, so each address is an error once an hour, and only a few are. Any thread.
 /// </summary>
 internal sealed partial class DistrustLog(TimeProvider time, ILogger logger)
 {

@@ -21,17 +21,32 @@ public sealed class RefusedCertificateTests(TestCertificates certificates) : Sit
         Timeout = Timeouts.Long,
     };
 
-    /// <summary>A Bayou checks the certificate when the handshake is over, and then hangs up.</summary>
     [Theory]
     [InlineData("leafnode")]
     [InlineData("route")]
     [InlineData("gateway")]
-    public async Task A_server_says_once_that_a_caller_distrusts_it(string kind)
+    public async Task A_server_says_that_a_caller_refuses_its_certificate(string kind)
     {
         await using var server = await GatewayServer.StartAsync(Listening(kind, "west", Tls), _log);
-        var endpoints = server.Services.GetRequiredService<GatewayEndpoints>();
-        var port = (endpoints.Leaves ?? endpoints.Cluster ?? endpoints.SuperCluster)!.Port;
-        await using var caller = await GatewayServer.StartAsync(Dialing(kind, port, Tls with { CaFile = certificates.CertificateFile("stranger") }));
+        await using var caller = await GatewayServer.StartAsync(Dialing(kind, PortOf(server), Tls with { CaFile = certificates.CertificateFile("stranger") }));
+
+        await _log.WaitForErrorAsync($"TLS {kind} handshake error: the other side refused this server's certificate");
+    }
+
+    /// <summary>An earlier release checks the certificate when the handshake is over, and then hangs up.</summary>
+    [Theory]
+    [InlineData("leafnode")]
+    [InlineData("route")]
+    [InlineData("gateway")]
+    public async Task A_server_says_once_that_a_caller_hangs_up_after_the_handshake(string kind)
+    {
+        await using var server = await GatewayServer.StartAsync(Listening(kind, "west", Tls), _log);
+        for (var call = 0; call < 2; call++)
+        {
+            using var caller = await (kind == "leafnode"
+                ? TlsClient.ConnectAsync(PortOf(server), certificates, "node")
+                : TlsClient.ConnectAsServerAsync(PortOf(server), certificates, "node"));
+        }
 
         var line = $"TLS {kind} handshake error: the other side hung up after the handshake";
         await _log.WaitForErrorAsync(line);
@@ -54,6 +69,24 @@ public sealed class RefusedCertificateTests(TestCertificates certificates) : Sit
         await using var caller = await GatewayServer.StartAsync(Dialing(kind, other.LeafPort, Tls), _log);
 
         await _log.WaitForErrorAsync("or is a nats-server with ocsp");
+    }
+
+    [Theory]
+    [InlineData("route")]
+    [InlineData("gateway")]
+    public async Task A_caller_says_that_a_Bayou_refuses_it(string kind)
+    {
+        var strict = Tls with { CaFile = certificates.CertificateFile("stranger"), VerifyClients = true };
+        await using var server = await GatewayServer.StartAsync(Listening(kind, "west", strict));
+        await using var caller = await GatewayServer.StartAsync(Dialing(kind, PortOf(server), Tls), _log);
+
+        await _log.WaitForErrorAsync("it distrusts this server's certificate");
+    }
+
+    private static int PortOf(GatewayServer server)
+    {
+        var endpoints = server.Services.GetRequiredService<GatewayEndpoints>();
+        return (endpoints.Leaves ?? endpoints.Cluster ?? endpoints.SuperCluster)!.Port;
     }
 
     private static GatewayOptions Listening(string kind, string name, TlsOptions tls) => kind switch

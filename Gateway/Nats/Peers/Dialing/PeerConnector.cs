@@ -19,8 +19,8 @@ internal sealed class PeerConnector(INetwork network, ReceiveBufferPool pool, Ti
     public const string RefusalCause =
         "it distrusts this server's certificate, or is a nats-server with ocsp, which demands a staple that Bayou cannot send when it dials";
 
-    /// <summary>OpenSSL's words for the alerts that refuse a certificate.</summary>
-    private static readonly string[] Refusals = ["alert bad certificate", "alert certificate", "alert unknown ca"];
+    /// <summary>OpenSSL's words for the alerts that refuse a certificate. The last is the one that .NET sends, and so another Bayou.</summary>
+    private static readonly string[] Refusals = ["alert bad certificate", "alert certificate", "alert unknown ca", "alert internal error"];
 
     /// <summary>The reason for a failure of the network or of a time limit; null for any other.</summary>
     public static string? ReasonOf(Exception failure) => failure switch
