@@ -43,6 +43,17 @@ public sealed class CalloutUsersTests
     public void UsersOfOtherAccounts_AreSpared(string user, string password, bool isAsked) =>
         Assert.Equal(isAsked, Ask(Options with { Callout = Options.Callout! with { AllowedAccounts = ["SHOP"] } }, user, password) is not null);
 
+    /// <summary>A token goes with any name, and proves none.</summary>
+    [Fact]
+    public void ClientWithAToken_IsAskedAbout_AlsoUnderTheNameOfTheService()
+    {
+        var authenticator = new Authenticator(Options with { Users = [], AuthToken = "t" });
+        var connect = new ConnectOptions { User = "auth", AuthToken = "t" };
+        var attempt = authenticator.Find(connect, nonce: null)!;
+        Assert.True(attempt.IsTrue());
+        Assert.NotNull(authenticator.FindQuestion(connect, connect, attempt));
+    }
+
     [Fact]
     public void Guest_IsAskedAboutByItsName()
     {
