@@ -38,7 +38,9 @@ internal sealed partial class SubjectRenaming
         string[] tokens = [.. Number(here.Split('.').Select(static token => token is ['{', ..] ? Wildcard().Replace(token, "$$${number}") : token))];
         string[] pattern = [.. tokens.Select(static token => IsPlace(token) ? "*" : token)];
         var (source, local) = (Encoding.UTF8.GetBytes(there), Encoding.UTF8.GetBytes(string.Join('.', pattern)));
-        if (!SubjectRules.IsValid(source) || !SubjectRules.IsValid(local))
+
+        // Without wildcards there, nothing replaces a function here, and its blanks would end up in lines of the protocol.
+        if (!SubjectRules.IsValid(source) || !SubjectRules.IsValid(SubjectRules.IsLiteral(source) ? Encoding.UTF8.GetBytes(here) : local))
         {
             return "invalid subject";
         }

@@ -38,6 +38,8 @@ public sealed class SubjectRenamingTests
     [InlineData("a.*", "b.$2")]
     [InlineData("a.>", "b")]
     [InlineData("a..b", "b")]
+    [InlineData("a", "b.{{wildcard( 1 )}}")]
+    [InlineData("a", "b.{{wildcard(\r\n1)}}")]
     public void NamesThatLeadNowhere_AreRefused(string there, string here) => Assert.NotNull(SubjectRenaming.Parse(there, here, out _));
 
     [Theory]
