@@ -1,4 +1,5 @@
 using System.Security.Authentication;
+using System.Security.Cryptography;
 using Bayou.TestKit;
 using Xunit;
 
@@ -79,6 +80,31 @@ public sealed class TlsReloadTests(TestCertificates certificates) : IClassFixtur
         await server.ReloadAsync("");
         using var later = await server.LogInAsync("");
         await secure.RoundTripAsync();
+    }
+
+    /// <summary>As with nats-server 2.15.</summary>
+    [Fact]
+    public async Task ClientWhoseKeyIsNoLongerPinned_IsClosed()
+    {
+        Install("server");
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, Pinning("client", "ann"));
+        using var staying = await TlsClient.ConnectAsync(server.Port, certificates, "client");
+        await staying.RoundTripAsync(Plain);
+        using var leaving = await TlsClient.ConnectAsync(server.Port, certificates, "ann");
+        await leaving.RoundTripAsync(Plain);
+        await server.ReloadAsync(Pinning("client"));
+        await staying.RoundTripAsync();
+        await Assert.ThrowsAnyAsync<IOException>(() => leaving.RoundTripAsync());
+        await server.Process.WaitForLogAsync("is not among pinned_certs");
+
+        string Pinning(params string[] names) =>
+            Configuration($"ca_file: \"{certificates.CaFile}\"\n verify: true, timeout: 60\n pinned_certs: [ {string.Join(", ", names.Select(Pin))} ]");
+
+        string Pin(string name)
+        {
+            using var certificate = certificates.Load(name);
+            return $"\"{Convert.ToHexStringLower(SHA256.HashData(certificate.PublicKey.ExportSubjectPublicKeyInfo()))}\"";
+        }
     }
 
     [Fact]

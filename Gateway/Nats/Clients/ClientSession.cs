@@ -126,6 +126,7 @@ internal sealed partial class ClientSession : IDisposable
     /// <summary>Applies the current settings to the client. Any thread.</summary>
     public void TakeSettings()
     {
+        _login.CheckPinnedKey();
         _login.JudgeAgain();
         LimitParser();
     }

@@ -5,6 +5,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
+using Bayou.Gateway.Transports.Tls;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Logins;
@@ -22,6 +23,9 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     private UserSeat? _seat;
     private ConnectionPermissions? _permissions;
     private bool _hasLeft;
+
+    /// <summary>The settings by which the client's key was checked last. They outlast the pushes of accounts, which may be frequent.</summary>
+    private TlsHandshake? _tls;
 
     /// <summary>The auth callout's answer about the client; null if the server decided itself.</summary>
     private CalloutAnswer? _answer;
@@ -115,6 +119,25 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
                 var isUnknown = attempt is null && !string.IsNullOrEmpty(connection.Options.Login);
                 var refused = attempt is null ? new RefusedAttempt(authenticator.Explain(connection.Options)) : attempt as RefusedAttempt ?? Disprove(attempt);
                 SendAway(isUnknown ? ProtocolError.None : refused.Notice, refused.Reason);
+            }
+        }
+    }
+
+    /// <summary>Closes an encrypted client whose key is no longer pinned, also before its login. Any thread.</summary>
+    public void CheckPinnedKey()
+    {
+        lock (Gate)
+        {
+            var tls = services.Settings.Now.FindTls(connection.Options);
+            if (tls == _tls || connection.Transport.Encryption is null || connection.IsClosed)
+            {
+                return;
+            }
+
+            _tls = tls;
+            if (tls?.RefuseKey(connection.Transport.PeerCertificate) is { } reason)
+            {
+                SendAway(ProtocolError.AuthorizationViolation, reason);
             }
         }
     }

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Tls;
 
@@ -92,6 +93,12 @@ public sealed record GatewaySettings
         }
 
         var accounts = OperatorAccounts.Load(options.Operator, time.GetUtcNow().ToUnixTimeSeconds(), before);
+        if (accounts.Url is not null)
+        {
+            // The resolver reads these certificates later, when a reload can no longer be refused.
+            _ = new TlsHandshake(options.Operator.UrlTls);
+        }
+
         options = accounts.ApplyTo(options);
         return new GatewaySettings(options, new ClientAuthenticators(options, accounts), accounts);
     }
@@ -104,6 +111,10 @@ public sealed record GatewaySettings
         {
             Version = Version + 1,
         };
+
+    /// <summary>TLS for the port at which a client or a leaf has connected; null for no encryption.</summary>
+    internal TlsHandshake? FindTls(ConnectOptions client) =>
+        client.IsWebSocket ? WebSocketTls : client.IsLeaf ? LeafTls : client.MqttClient is null ? Tls : MqttTls;
 
     /// <summary>TLS for the connection to a cluster; null for no encryption.</summary>
     internal TlsHandshake? FindClusterTls(string cluster) => _clusterTls.GetValueOrDefault(cluster) ?? SuperClusterTls;

@@ -117,9 +117,7 @@ internal sealed class CalloutMessages(
             return null;
         }
 
-        var tls = client.Options.IsWebSocket ? settings.Now.WebSocketTls
-            : client.Options.IsLeaf ? settings.Now.LeafTls
-            : client.Options.MqttClient is null ? settings.Now.Tls : settings.Now.MqttTls;
+        var tls = settings.Now.FindTls(client.Options);
         var chain = client.Transport.PeerCertificate is { } certificate ? tls?.FindChain(certificate) : null;
         return new EncryptionClaims
         {

@@ -99,7 +99,8 @@ internal sealed class CertificateRules(TlsOptions options, ClusterOptions? clust
         };
     }
 
-    private string? RefuseKey(X509Certificate? certificate) => certificate switch
+    /// <summary>Why the key of a certificate is refused; null if it is pinned, or no keys are.</summary>
+    public string? RefuseKey(X509Certificate? certificate) => certificate switch
     {
         _ when _pinned.Count == 0 => null,
         X509Certificate2 given => _pinned.Contains(Convert.ToHexString(SHA256.HashData(given.PublicKey.ExportSubjectPublicKeyInfo())))

@@ -114,6 +114,9 @@ public sealed class TlsHandshake
         return [.. chain.ChainElements.Select(static element => element.Certificate.ExportCertificatePem())];
     }
 
+    /// <inheritdoc cref="CertificateRules.RefuseKey"/>
+    internal string? RefuseKey(X509Certificate2? certificate) => _rules.RefuseKey(certificate);
+
     /// <summary>Whether these settings lack an authority, a key or a name that earlier ones accepted.</summary>
     internal bool TrustsLessThan(TlsHandshake before) => !HasRootsOf(before) || _rules.AreStricterThan(before._rules);
 
