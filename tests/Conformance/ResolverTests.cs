@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -74,23 +73,10 @@ public sealed class ResolverTests : IDisposable
         await admin.ReadUntilAsync("jwt updated");
 
         // The exporter has no client on this server, as when its clients are at another one.
-        var hasImport = await HasImportAsync();
+        await Eventually.HoldsAsync(() => HasImportAsync(server));
         var refusal = ReloadingServer.Heard(await service.RoundTripAsync("PUB inbox 0\r\n\r\n"));
-        Assert.Equal((true, ""), (hasImport, refusal));
+        Assert.Equal("", refusal);
         Assert.Contains("Permissions Violation", await service.RoundTripAsync("PUB inbox 0\r\n\r\n"), StringComparison.Ordinal);
-
-        async Task<bool> HasImportAsync()
-        {
-            for (var begun = Stopwatch.GetTimestamp(); Stopwatch.GetElapsedTime(begun) < Timeouts.Long; await Task.Delay(50))
-            {
-                if ((await server.PageAsync($"accountz?acc={_operator.Account.Public}")).GetProperty("account_detail").TryGetProperty("imports", out _))
-                {
-                    return true;
-                }
-            }
-
-            return false;
-        }
     }
 
     /// <summary>Both JWTs are of the same second, as when a script writes the configuration and then revokes a user.</summary>
@@ -116,12 +102,46 @@ public sealed class ResolverTests : IDisposable
     {
         await using var http = await ServeAsync(new([KeyValuePair.Create(_operator.Account.Public, SignRevocation())]), []);
         await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, Preloading($"URL({http.Urls.First()}/jwt/v1/accounts/)"));
-        await Eventually.HoldsAsync(async () =>
+        await Eventually.HoldsAsync(() => IsRefusedAsync(server));
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task PreloadedAccount_GivesWayToThatOfAUrlThatHadFailed()
+    {
+        var accounts = new ConcurrentDictionary<string, string>();
+        await using var http = await ServeAsync(accounts, []);
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, Preloading($"URL({http.Urls.First()}/jwt/v1/accounts/)"));
+        await server.Process.WaitForLogAsync($"account {_operator.Account.Public} could not be fetched");
+        accounts[_operator.Account.Public] = SignRevocation();
+        await Eventually.HoldsAsync(() => IsRefusedAsync(server));
+    }
+
+    /// <summary>The exporter has no client on this server, as when its clients are at another one.</summary>
+    [Fact]
+    public async Task PreloadedAccount_GetsItsImport()
+    {
+        using var exporter = new TestUserKey(PrefixByte.Account);
+        var importer = _operator.SignAccount(new { imports = new[] { new { subject = "news", account = exporter.Public, type = "stream" } } });
+        var accounts = new ConcurrentDictionary<string, string>
         {
-            using var client = await server.ConnectAsync();
-            await client.SendAsync(Connect(client, _operator.SignUser(_user)) + "PING\r\n");
-            return (await client.ReadUntilAsync("\r\n")).Contains("Authorization Violation", StringComparison.Ordinal);
-        });
+            [_operator.Account.Public] = importer,
+            [exporter.Public] = _operator.SignAccount(new { exports = new[] { new { subject = "news", type = "stream" } } }, exporter),
+        };
+        await using var http = await ServeAsync(accounts, []);
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, Preloading($"URL({http.Urls.First()}/jwt/v1/accounts/)", importer));
+        await Eventually.HoldsAsync(() => HasImportAsync(server));
+    }
+
+    /// <summary>The next start would fail, and a change of the resolver's kind brings one at once.</summary>
+    [Fact]
+    public async Task ReloadWithACertificateOfTheResolverThatCannotBeRead_IsRefused()
+    {
+        await using var http = await ServeAsync([], []);
+        var configuration = Preloading($"URL({http.Urls.First()}/jwt/v1/accounts/)");
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, configuration);
+        await File.WriteAllTextAsync(_directory.File("ca.pem"), "nothing", TestContext.Current.CancellationToken);
+        await server.ReloadAsync($"{configuration}resolver_tls {{ ca_file: \"{_directory.File("ca.pem")}\" }}\n", "holds no certificate");
     }
 
     /// <summary>The stream would otherwise miss what its account imports, until a client of that account comes.</summary>
@@ -150,9 +170,47 @@ public sealed class ResolverTests : IDisposable
             Assert.Equal(0, await first.StopAsync());
         }
 
-        asked.Clear();
+        // The first fetch fails.
+        accounts.TryRemove(_operator.Account.Public, out _);
         await using var second = await ServerProcess.StartAsync(launch);
+        await second.WaitForLogAsync($"account {_operator.Account.Public} could not be fetched");
+        await Task.Delay(TimeSpan.FromSeconds(3), TestContext.Current.CancellationToken);
+        asked.Clear();
         await Eventually.HoldsAsync(() => Task.FromResult(asked.Contains(_operator.Account.Public)));
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task CacheThatHasForgottenAnAccountWithAStream_TakesThePushOfItsFirstImport()
+    {
+        var limits = new { subs = -1, payload = -1, conn = -1, imports = -1, disk_storage = -1 };
+        var file = Path.Combine(Directory.CreateDirectory(_directory.File("accounts")).FullName, _operator.Account.Public + ".jwt");
+        await File.WriteAllTextAsync(file, _operator.SignAccount(new { limits }), TestContext.Current.CancellationToken);
+        await ConfigureAsync("1h");
+        await using var server = await ServerProcess.StartAsync(
+            new ServerLaunch { Directory = _directory.File("data"), Flags = ["-js", "-c", _directory.File("server.conf")] });
+        using (var client = await RawClient.ConnectAsync(server.Port))
+        {
+            await client.SendAsync(Connect(client, _operator.SignUser(_user)));
+            await client.SendAsync("SUB answer 1\r\nPUB $JS.API.STREAM.CREATE.S answer 12\r\n{\"name\":\"S\"}\r\n");
+            await client.ReadUntilAsync("did_create");
+        }
+
+        await ConfigureAsync("1s");
+        server.Reload();
+        await Eventually.HoldsAsync(() => Task.FromResult(!File.Exists(file)));
+        using var admin = await RawClient.ConnectAsync(server.Port);
+        var pushed = _operator.SignAccount(new { limits, imports = new[] { new { subject = "S", account = _system.Public, type = "stream" } } });
+        await admin.SendAsync(Connect(admin, _operator.SignUser(_user, signer: _system)));
+        await admin.SendAsync($"SUB answer 1\r\nPUB $SYS.REQ.CLAIMS.UPDATE answer {pushed.Length}\r\n{pushed}\r\n");
+        await admin.ReadUntilAsync("jwt update");
+        Assert.True(File.Exists(file));
+
+        Task ConfigureAsync(string ttl) => File.WriteAllTextAsync(
+            _directory.File("server.conf"),
+            $"operator: {_operator.Jwt}\nsystem_account: {_system.Public}\nresolver {{ type: cache, ttl: \"{ttl}\", dir: \"{Path.GetDirectoryName(file)}\" }}\n"
+                + $"resolver_preload {{ {_system.Public}: {_operator.SignAccount(account: _system)} }}\n",
+            TestContext.Current.CancellationToken);
     }
 
     [Fact]
@@ -263,8 +321,19 @@ public sealed class ResolverTests : IDisposable
         return http;
     }
 
-    private string Preloading(string resolver) => $"operator: {_operator.Jwt}\nsystem_account: {_system.Public}\nresolver: {resolver}\n"
-        + $"resolver_preload {{ {_system.Public}: {_operator.SignAccount(account: _system)}, {_operator.Account.Public}: {_operator.SignAccount()} }}\n";
+    private string Preloading(string resolver, string? jwt = null) => $"operator: {_operator.Jwt}\nsystem_account: {_system.Public}\nresolver: {resolver}\n"
+        + $"resolver_preload {{ {_system.Public}: {_operator.SignAccount(account: _system)}\n"
+        + $"{_operator.Account.Public}: {jwt ?? _operator.SignAccount()} }}\n";
+
+    private async Task<bool> HasImportAsync(ReloadingServer server) =>
+        (await server.PageAsync($"accountz?acc={_operator.Account.Public}")).GetProperty("account_detail").TryGetProperty("imports", out _);
+
+    private async Task<bool> IsRefusedAsync(ReloadingServer server)
+    {
+        using var client = await server.ConnectAsync();
+        await client.SendAsync(Connect(client, _operator.SignUser(_user)) + "PING\r\n");
+        return (await client.ReadUntilAsync("\r\n")).Contains("Authorization Violation", StringComparison.Ordinal);
+    }
 
     private string SignRevocation() => _operator.SignAccount(new { revocations = new Dictionary<string, long> { [_user.Public] = 1 } });
 

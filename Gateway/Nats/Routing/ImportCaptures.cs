@@ -12,6 +12,18 @@ internal sealed class ImportCaptures
     private readonly HashSet<InternalSubscription> _captures = [];
     private readonly Dictionary<StreamImport, Dictionary<InternalSubscription, InternalSubscription>> _shadows = [];
 
+    /// <summary>Whether there is any subscription that imports would be given to.</summary>
+    public bool HasCaptures
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _captures.Count > 0;
+            }
+        }
+    }
+
     /// <summary>Whether any subscription has a shadow.</summary>
     public bool HasShadows
     {

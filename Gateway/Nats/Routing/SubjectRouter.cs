@@ -68,6 +68,9 @@ public sealed class SubjectRouter
     /// <summary>The streams that the account imports from other accounts.</summary>
     internal StreamImport[] StreamImports => _streamImports;
 
+    /// <summary>Whether a stream or a mirror of the account listens at this server.</summary>
+    internal bool HasStreams => _captures.HasCaptures;
+
     /// <summary>Whether a stream or a mirror of the account takes messages that it imports.</summary>
     internal bool CapturesImports => _captures.HasShadows;
 

@@ -26,7 +26,7 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
     /// <summary>One line for each import that was left out.</summary>
     public List<string> Problems { get; } = [];
 
-    /// <summary>When the first activation expires; null for never.</summary>
+    /// <summary>When the first activation, or exporter of a service, expires; null for never.</summary>
     public long? NextEnd { get; private set; }
 
     /// <summary>Whether any import relies on an activation, which also affects the exporter's options.</summary>
@@ -65,6 +65,14 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
             return mistake;
         }
 
+        // Its clients are closed, but the server would go on answering for it, as from its streams.
+        var end = options.IsService && exporter.Jwt.Expires > 0 ? exporter.Jwt.Expires : (long?)null;
+        if (end <= now)
+        {
+            return "that account has expired";
+        }
+
+        NextEnd = new[] { NextEnd, end }.Min();
         if (exporter.FindExport(options) is not { } export || !Allows(export, exporter, importer.Name, import, out var isActivated))
         {
             return "import not authorized";

@@ -40,7 +40,7 @@ internal sealed class OperatorAccounts
         _derived = before._derived.RemoveRange(changes).AddRange(derived.Select(static account => KeyValuePair.Create(account.Name, account)));
         _imports = before._imports.RemoveRange(changes).AddRange(assembly.Imports);
         _exporters = before._exporters.Union(ExportersOf(changes.Select(accounts.GetValueOrDefault).OfType<SignedAccount>()));
-        NextEnd = before.NextEnd;
+        NextEnd = new[] { before.NextEnd, assembly.NextEnd }.Min();
         Problems = [.. before.Problems.Union(assembly.Problems)];
     }
 
@@ -63,7 +63,7 @@ internal sealed class OperatorAccounts
     /// <summary>Accounts and imports that were left out, each with the reason.</summary>
     public IReadOnlyList<string> Problems { get; }
 
-    /// <summary>When the first activation of an import expires, in seconds since 1970; null for never. This snapshot is out of date from then on.</summary>
+    /// <summary>When the first import expires, in seconds since 1970; null for never. This snapshot is out of date from then on.</summary>
     public long? NextEnd { get; }
 
     /// <summary>The signatures of all account JWTs.</summary>
@@ -138,7 +138,7 @@ internal sealed class OperatorAccounts
         Find(name) is { } account && account == before.Find(name) && IsOpen(name) == before.IsOpen(name);
 
     /// <summary>Finds an account and all accounts that it imports from, directly or indirectly.</summary>
-    public IReadOnlyCollection<SignedAccount> FindExporters(SignedAccount account)
+    private HashSet<SignedAccount> FindExporters(SignedAccount account)
     {
         if (!_imports.ContainsKey(account.Name))
         {

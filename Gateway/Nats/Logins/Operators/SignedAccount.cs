@@ -43,6 +43,9 @@ internal sealed class SignedAccount
 
     public bool IsConfigured => Source == Preload;
 
+    /// <summary>Whether the resolver has answered about the account since this JWT was read.</summary>
+    public bool IsConfirmed { get; set; }
+
     public Jwt<AccountClaims> Jwt { get; }
 
     public JwtSignature Signature { get; }

@@ -6,8 +6,8 @@ namespace Bayou.Gateway.SystemServices.Claims;
 
 /// <summary>
 /// Finds the accounts to evict on a server that only caches those of its clients (<c>resolver { type: cache }</c>): accounts that have been unused for some
-/// time and, above the limit, the least recently used ones. Accounts with clients or with streams that store imports, and the accounts they import from, are
-/// in use; configured accounts stay as well.
+/// time and, above the limit, the least recently used ones. Configured accounts and those with clients or with streams that store imports are in use. An
+/// exporter stays as long as its importers.
 /// </summary>
 internal sealed class AccountCache(AccountTable table, TimeProvider time)
 {
@@ -21,31 +21,47 @@ internal sealed class AccountCache(AccountTable table, TimeProvider time)
     /// <param name="options">Say how many accounts may be cached, and for how long.</param>
     public IReadOnlyList<string> FindUnused(OperatorAccounts accounts, GatewayOptions options)
     {
-        var inUse = accounts.All
-            .Where(account => account.Name == options.SystemAccount
-                || table.Find(account.Name) is { ClientCount: > 0 } or { LeafCount: > 0 } or { Router.CapturesImports: true })
-            .SelectMany(accounts.FindExporters).ToHashSet();
-        var idle = new List<(string Name, TimeSpan Age)>();
-        foreach (var account in accounts.All)
+        var now = time.GetTimestamp();
+        foreach (var account in WithExporters(accounts, accounts.All.Where(IsUsed)))
         {
-            var count = table.Find(account.Name)?.TotalClientCount ?? 0;
-            if (inUse.Contains(account) || !_uses.TryGetValue(account.Name, out var last) || last.ClientCount != count)
-            {
-                _uses[account.Name] = (count, time.GetTimestamp());
-            }
-            else if (!account.IsConfigured)
-            {
-                idle.Add((account.Name, time.GetElapsedTime(last.Used)));
-            }
+            _uses[account.Name] = (CountClients(account), now);
         }
 
         var (excess, idleTime) = (accounts.Count - (options.Operator.MaxAccounts ?? DefaultLimit), options.Operator.CacheTime);
-        List<string> unused =
-        [
-            .. idle.OrderByDescending(static one => one.Age).ThenBy(static one => one.Name, StringComparer.Ordinal)
-                .Where((one, place) => place < excess || (idleTime > TimeSpan.Zero && one.Age >= idleTime)).Select(static one => one.Name),
-        ];
-        unused.ForEach(name => _uses.Remove(name));
-        return unused;
+        var unused = accounts.All.Select(account => (Account: account, Age: time.GetElapsedTime(_uses[account.Name].Used, now)))
+            .Where(static one => one.Age > TimeSpan.Zero)
+            .OrderByDescending(static one => one.Age).ThenBy(static one => one.Account.Imports.Count == 0)
+            .ThenBy(static one => one.Account.Name, StringComparer.Ordinal)
+            .Where((one, place) => place < excess || (idleTime > TimeSpan.Zero && one.Age >= idleTime)).Select(static one => one.Account).ToList();
+
+        // An importer that stays would lack its import when its next client comes.
+        List<string> names = [.. unused.Except(WithExporters(accounts, accounts.All.Except(unused))).Select(static account => account.Name)];
+        names.ForEach(name => _uses.Remove(name));
+        return names;
+
+        bool IsUsed(SignedAccount account) => account.IsConfigured || account.Name == options.SystemAccount
+            || table.Find(account.Name) is { ClientCount: > 0 } or { LeafCount: > 0 } or { Router.CapturesImports: true }
+            || !_uses.TryGetValue(account.Name, out var last) || last.ClientCount != CountClients(account);
     }
+
+    /// <summary>Adds the accounts that these want to import from, directly or not. One that refuses an import now may allow it with its next push.</summary>
+    private static HashSet<SignedAccount> WithExporters(OperatorAccounts accounts, IEnumerable<SignedAccount> importers)
+    {
+        var found = importers.ToHashSet();
+        var ahead = new Stack<SignedAccount>(found);
+        while (ahead.TryPop(out var next))
+        {
+            foreach (var import in next.Imports)
+            {
+                if (accounts.Find(import.Claims.Account) is { } exporter && found.Add(exporter))
+                {
+                    ahead.Push(exporter);
+                }
+            }
+        }
+
+        return found;
+    }
+
+    private long CountClients(SignedAccount account) => table.Find(account.Name)?.TotalClientCount ?? 0;
 }

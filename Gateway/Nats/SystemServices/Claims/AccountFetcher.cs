@@ -24,7 +24,10 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
     private List<SignedAccount> _found = [];
 
     /// <summary>Starts fetching an account and all accounts that it imports from. False if a fetch is pointless now.</summary>
-    public bool TryFetch(string account, out Task search)
+    /// <param name="account">The account.</param>
+    /// <param name="search">Completes when the account is known, or cannot be found.</param>
+    /// <param name="isRepeated">Whether the log has a failure for this account already.</param>
+    public bool TryFetch(string account, out Task search, bool isRepeated = false)
     {
         search = Task.CompletedTask;
         if (!lookup.IsOpen || UserKey.TryParse(account, PrefixByte.Account) is null)
@@ -40,7 +43,7 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
                 return !search.IsCompleted;
             }
 
-            _fetches[account] = search = Task.Run(() => FetchAllAsync(account));
+            _fetches[account] = search = Task.Run(() => FetchAllAsync(account, isRepeated));
         }
 
         _ = ForgetAsync(account, search);
@@ -63,13 +66,14 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
         }
     }
 
-    private async Task FetchAllAsync(string account)
+    private async Task FetchAllAsync(string account, bool isRepeated)
     {
         var found = new Dictionary<string, SignedAccount>(StringComparer.Ordinal);
         var wanted = new Queue<string>([account]);
         while (wanted.TryDequeue(out var next))
         {
-            if (found.ContainsKey(next) || (next != account && store.Accounts.Find(next) is not null) || await TryFetchAsync(next) is not { } added)
+            if (found.ContainsKey(next) || (next != account && store.Accounts.Find(next) is not null)
+                || await TryFetchAsync(next, isRepeated ? LogLevel.Debug : LogLevel.Warning) is not { } added)
             {
                 continue;
             }
@@ -115,7 +119,7 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
         }
     }
 
-    private async Task<SignedAccount?> TryFetchAsync(string name)
+    private async Task<SignedAccount?> TryFetchAsync(string name, LogLevel level)
     {
         if (UserKey.TryParse(name, PrefixByte.Account) is null)
         {
@@ -126,22 +130,25 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
         try
         {
             var text = (await lookup.FindAsync(name)).Trim();
-            if (store.Accounts.Find(name)?.Text == text)
+            var known = store.Accounts.Find(name);
+            if (known?.Text == text)
             {
+                known.IsConfirmed = true;
                 return null;
             }
 
             var problem = store.Accounts.Read(text, out var account) ?? (account!.Name == name ? null : "it is about another account");
             if (problem is null)
             {
+                known?.IsConfirmed = true;
                 return account;
             }
 
-            LogNotFetched(name, problem);
+            LogNotFetched(level, name, problem);
         }
         catch (IOException exception)
         {
-            LogNotFetched(name, exception.Message);
+            LogNotFetched(level, name, exception.Message);
         }
         finally
         {
@@ -151,8 +158,8 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
         return null;
     }
 
-    [LoggerMessage(1307, LogLevel.Warning, "Operator mode: account {Account} could not be fetched: {Problem}")]
-    private partial void LogNotFetched(string account, string problem);
+    [LoggerMessage(EventId = 1307, Message = "Operator mode: account {Account} could not be fetched: {Problem}")]
+    private partial void LogNotFetched(LogLevel level, string account, string problem);
 
     [LoggerMessage(1308, LogLevel.Error, "Operator mode: accounts that were fetched could not be kept: {Problem}")]
     private partial void LogNotKept(string problem);

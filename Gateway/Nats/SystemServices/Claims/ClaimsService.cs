@@ -47,6 +47,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     private static readonly TimeSpan TellingPause = TimeSpan.FromSeconds(1);
 
     private readonly AccountStore _store;
+    private readonly AccountTable _table;
     private readonly IAccountReload _reload;
     private readonly SystemService _system;
     private readonly SubjectRouter _router;
@@ -60,6 +61,9 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
 
     /// <summary>Finds the accounts to evict; null if all accounts are kept.</summary>
     private readonly AccountCache? _cache;
+
+    /// <summary>Null unless accounts are fetched on demand. A full resolver is sent all of them anyway.</summary>
+    private readonly MissingAccounts? _missing;
 
     /// <summary>The subject to which other servers send their accounts.</summary>
     private readonly string _inbox = $"_INBOX.{ServerIdentity.NewName()}";
@@ -86,7 +90,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
         AccountStore store, AccountTable accounts, IAccountReload reload, SystemService system, TimeProvider time, ILogger<ClaimsService> logger,
         INetwork network, RouteMesh? mesh = null, SuperClusterMesh? clusters = null)
     {
-        (_store, _reload, _system, _time) = (store, reload, system, time);
+        (_store, _table, _reload, _system, _time) = (store, accounts, reload, system, time);
         _router = accounts.System.Router;
         _replies = new InternalPublishers(_router);
         _compared = time.GetTimestamp();
@@ -103,6 +107,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
         }
 
         _cache = store.Options.IsCache ? new AccountCache(accounts, time) : null;
+        _missing = _fetcher is not null && (_http is not null || _cache is not null) ? new MissingAccounts(store, accounts, _fetcher, time) : null;
         accounts.Source = this;
     }
 
@@ -177,6 +182,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         await using var timer = _time.CreateTimer(_ => _requests.Writer.TryWrite(new Request(Tick, [], [])), null, Interval, Interval);
+        _missing?.Fetch(stoppingToken);
         while (await _requests.Reader.WaitToReadAsync(stoppingToken))
         {
             // Other servers send thousands of accounts at once, so they are stored in batches.
@@ -190,7 +196,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
                 }
 
                 Take(merged);
-                Serve(request);
+                Serve(request, stoppingToken);
             }
 
             Take(merged);
@@ -207,11 +213,12 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
 
     private Task FetchAsync(string account) => _fetcher!.TryFetch(account, out var search) ? search : Task.CompletedTask;
 
-    private void Serve(Request request)
+    private void Serve(Request request, CancellationToken stopping)
     {
         if (request.Subject == Tick)
         {
             LookAround();
+            _missing?.Fetch(stopping);
             return;
         }
 
@@ -256,6 +263,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
             if (_cache.FindUnused(Accounts, _store.Settings) is { Count: > 0 } unused)
             {
                 _store.Remove(unused, isForGood: true);
+                _missing?.NoteEvicted(unused);
             }
 
             RefreshCache();
@@ -291,13 +299,17 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
         _replies.Send(Encoding.UTF8.GetBytes(Requests + "PACK"), Encoding.UTF8.GetBytes(_inbox), Hash());
     }
 
-    /// <summary>Stores an updated account, which must be the one that the subject names, if any. A cache updates only accounts that it already holds.</summary>
+    /// <summary>
+    /// Stores an updated account, which must be the one that the subject names, if any. A cache takes only accounts that it already holds, and those whose
+    /// streams may store what they import.
+    /// </summary>
     private void Update(Request request, string? name)
     {
         var problem = Accounts.Read(request.Text, out var account)
             ?? (name is not null && name != account!.Name ? "subject does not match jwt content" : null);
         var message = "jwt updated";
-        if (problem is null && Options.IsCache && Accounts.Find(account!.Name) is null)
+        if (problem is null && Options.IsCache && Accounts.Find(account!.Name) is null
+            && !(account.Imports.Count > 0 && _table.Find(account.Name) is { Router.HasStreams: true }))
         {
             message = "jwt update cache skipped";
             _store.Undo(account.Name);

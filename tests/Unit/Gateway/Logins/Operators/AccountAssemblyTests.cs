@@ -186,6 +186,18 @@ public sealed class AccountAssemblyTests : IDisposable
         Assert.Contains("wildcard exports", Assert.Single(problems), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Service_EndsWithItsAccount()
+    {
+        var exporter = _operator.SignAccount(new { exports = new[] { new { subject = "ask", type = "service" } } }, expires: Now + 5);
+        var accounts = Load(exporter);
+        Assert.Null(accounts.Read(Import(new { subject = "ask", type = "service" }), out var importer));
+        accounts = accounts.With([importer!], Now);
+        Assert.Equal((1, Now + 5), (OptionsOf(accounts)[1].Imports.Count, accounts.NextEnd));
+        accounts = accounts.With([], Now + 5);
+        Assert.Equal((0, null), (OptionsOf(accounts)[1].Imports.Count, accounts.NextEnd));
+    }
+
     public void Dispose()
     {
         _operator.Dispose();

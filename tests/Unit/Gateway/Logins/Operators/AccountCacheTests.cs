@@ -42,7 +42,7 @@ public sealed class AccountCacheTests : IDisposable
         Use(0);
         Assert.Empty(Find(Hour));
         _time.Advance(Hour / 2);
-        Assert.Equal(new[] { Name(1), Name(2) }.Order(StringComparer.Ordinal), Find(Hour));
+        Assert.Equal([Name(2), Name(1)], Find(Hour));
         _time.Advance(Hour / 2);
         Assert.Equal([Name(0)], Find(Hour));
     }
@@ -53,8 +53,21 @@ public sealed class AccountCacheTests : IDisposable
         Assert.Empty(Find(limit: 3));
         _time.Advance(Hour);
         Use(0);
+        Use(1);
+        Assert.Equal([Name(2)], Find(limit: 3));
+    }
+
+    /// <summary>The next client of the importer would find its account, and so cause no fetch.</summary>
+    [Fact]
+    public void Exporter_StaysAsLongAsItsImporter()
+    {
+        Assert.Empty(Find(Hour));
+        _time.Advance(Hour / 2);
         Use(2);
-        Assert.Equal([Name(1)], Find(limit: 3));
+        Assert.Empty(Find(Hour));
+        _time.Advance(Hour / 2);
+        Assert.Equal([Name(0)], Find(Hour));
+        Assert.Equal([Name(2)], Find(limit: 3));
     }
 
     [Fact]
