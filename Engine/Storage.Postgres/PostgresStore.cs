@@ -20,6 +20,7 @@ public sealed class PostgresStore : ISiloStore
 
     private readonly NpgsqlDataSource _database;
     private readonly PostgresStoreOptions _options;
+    private readonly Guid _claim;
     private readonly StoreWriter _writer;
     private readonly Sweeper _sweeper;
     private readonly MessageTable _messages;
@@ -39,17 +40,17 @@ public sealed class PostgresStore : ISiloStore
     private bool _isStarted;
 
     private PostgresStore(
-        NpgsqlDataSource database, PostgresStoreOptions options, SiloIdentity identity, int level, Guid claim, TimeProvider time, Action<Exception> fail,
+        NpgsqlDataSource database, PostgresStoreOptions options, ClaimedStore claimed, Guid claim, TimeProvider time, Action<Exception> fail,
         Action<string> log)
     {
         _database = database;
         _options = options;
-        Identity = identity;
-        Level = level;
+        _claim = claim;
+        (Identity, Level, FormerClaim) = claimed;
         _tails = new TailCache(options.TailCacheBytes);
         var newest = new Dictionary<GroupId, ulong>();
         var committed = new CommittedBatches(newest, options.CommittedBytes);
-        _writer = new StoreWriter(new StoreConnection(database, (long)identity.Epoch, claim), committed, time, fail, log)
+        _writer = new StoreWriter(new StoreConnection(database, (long)Identity.Epoch, claim), committed, time, fail, log)
         {
             NewestMessages = () => _logs.Select(static log => (log.Key, log.Value.Value.LastSequence)),
             Completed = OnCompleted,
@@ -57,7 +58,7 @@ public sealed class PostgresStore : ISiloStore
         };
         _messages = new MessageTable(database, () => _writer.IsAway, time);
         _sweeper = new Sweeper(database);
-        Starts = [new SiloStart(identity.Epoch, (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1))];
+        Starts = [new SiloStart(Identity.Epoch, (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1))];
 
         // Recovery may take a while, and other servers must see the owner's heartbeats meanwhile.
         _writer.Start();
@@ -119,6 +120,9 @@ public sealed class PostgresStore : ISiloStore
     /// <inheritdoc/>
     public bool IsAway => _writer.IsAway;
 
+    /// <summary>The claim of the owner before this one, which may still run; null if that one has released the store.</summary>
+    public Guid? FormerClaim { get; }
+
     /// <inheritdoc/>
     public event Action? CheckpointDue;
 
@@ -150,10 +154,10 @@ public sealed class PostgresStore : ISiloStore
         try
         {
             var claim = Guid.NewGuid();
-            var (identity, level) = await ClaimAsync(options, watch, claim, time, cancellation);
+            var claimed = await ClaimAsync(options, watch, claim, time, cancellation);
 
             // The rest blocks, so it must not run on a thread that handles socket events: that thread would wait for itself.
-            var store = await Task.Run(() => Open(options, identity, level, claim, time, fail, log), cancellation);
+            var store = await Task.Run(() => Open(options, claimed, claim, time, fail, log), cancellation);
             watch.End();
             return store;
         }
@@ -165,6 +169,17 @@ public sealed class PostgresStore : ISiloStore
         catch (Exception exception) when (exception is NpgsqlException or SocketException)
         {
             throw new IOException($"The store in the database cannot be opened: {exception.Message}", exception);
+        }
+    }
+
+    /// <summary>
+    /// Fails the store if the <see cref="FormerClaim"/> of another server is this one's. While the database answers here, that server has a copy of it.
+    /// </summary>
+    public void GiveWay(Guid claim)
+    {
+        if (claim == _claim && _writer.IsOutOfTouch)
+        {
+            _writer.Fail(StoreConnection.Lost());
         }
     }
 
@@ -306,7 +321,7 @@ public sealed class PostgresStore : ISiloStore
         _importing.Dispose();
     }
 
-    private static async Task<(SiloIdentity Identity, int Level)> ClaimAsync(
+    private static async Task<ClaimedStore> ClaimAsync(
         PostgresStoreOptions options, StoreWatch watch, Guid claim, TimeProvider time, CancellationToken cancellation)
     {
         if (!await DatabaseSessions.AreKeptAsync(options.ConnectionString, cancellation: cancellation))
@@ -333,12 +348,12 @@ public sealed class PostgresStore : ISiloStore
     }
 
     private static PostgresStore Open(
-        PostgresStoreOptions options, SiloIdentity identity, int level, Guid claim, TimeProvider time, Action<Exception> fail, Action<string> log)
+        PostgresStoreOptions options, ClaimedStore claimed, Guid claim, TimeProvider time, Action<Exception> fail, Action<string> log)
     {
         var database = Connect(options);
         try
         {
-            return new PostgresStore(database, options, identity, level, claim, time, fail, log);
+            return new PostgresStore(database, options, claimed, claim, time, fail, log);
         }
         catch
         {

@@ -167,7 +167,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
 
     public void Dispose() => Detach();
 
-    private static StoreInUseException Lost() => new("Another server has taken over the store in the database, so this one starts anew");
+    public static StoreInUseException Lost() => new("Another server has taken over the store in the database, so this one starts anew");
 
     private static void RequireTrue(NpgsqlConnection connection, string query)
     {

@@ -14,7 +14,8 @@ internal static class StoreOwner
     private const string Claim = """
         UPDATE Owner SET Epoch = Owner.Epoch + 1, Batch = 0, Backend = pg_backend_pid(), Server = $2, Claim = $3, History = DatabaseHistory()
         FROM Owner AS Former WHERE Owner.Epoch = $1
-        RETURNING Owner.Silo, Owner.Cluster, Owner.Epoch, Former.Backend <> 0 AND Owner.History <> '' AND Former.History NOT IN ('', Owner.History), Owner.Level
+        RETURNING Owner.Silo, Owner.Cluster, Owner.Epoch, Former.Backend <> 0 AND Owner.History <> '' AND Former.History NOT IN ('', Owner.History),
+            Owner.Level, CASE WHEN Former.Backend <> 0 THEN Former.Claim END
         """;
 
     /// <summary>
@@ -54,8 +55,7 @@ internal static class StoreOwner
     /// <param name="time">Measures silence.</param>
     /// <param name="cancellation">Cancels the call.</param>
     /// <exception cref="StoreInUseException">Another server owns the store.</exception>
-    /// <returns>The store's identity and format level.</returns>
-    public static async Task<(SiloIdentity Identity, int Level)> ClaimAsync(
+    public static async Task<ClaimedStore> ClaimAsync(
         NpgsqlDataSource database, StoreWatch watch, string server, Guid claim, int knownLevel, TimeProvider time, CancellationToken cancellation)
     {
         await using var create = Command(database, Create, Guid.NewGuid(), Guid.Empty);
@@ -85,7 +85,7 @@ internal static class StoreOwner
             await known.ExecuteNonQueryAsync(cancellation);
         }
 
-        var (identity, isSuspect, level) = await ClaimAsync(connection, [watch.Epoch, server, claim], cancellation) ?? throw InUse(watch);
+        var (claimed, isSuspect) = await ClaimAsync(connection, [watch.Epoch, server, claim], cancellation) ?? throw InUse(watch);
         if (isSuspect || watch.IsRestored)
         {
             // The former owner had not released the store when the database went back, as in a failover or a restore, so messages may be lost.
@@ -94,18 +94,22 @@ internal static class StoreOwner
         }
 
         await transaction.CommitAsync(cancellation);
-        return (identity, level);
+        return claimed;
     }
 
-    private static async Task<(SiloIdentity Identity, bool IsSuspect, int Level)?> ClaimAsync(
+    private static async Task<(ClaimedStore Store, bool IsSuspect)?> ClaimAsync(
         NpgsqlConnection connection, object[] parameters, CancellationToken cancellation)
     {
         await using var claim = new NpgsqlCommand(Claim, connection);
         claim.Parameters.AddRange(parameters.Select(static value => new NpgsqlParameter { Value = value }).ToArray());
         await using var claimed = await claim.ExecuteReaderAsync(cancellation);
-        return await claimed.ReadAsync(cancellation)
-            ? (new SiloIdentity(claimed.GetGuid(0), claimed.GetGuid(1), (ulong)claimed.GetInt64(2)), claimed.GetBoolean(3), claimed.GetInt32(4))
-            : null;
+        if (!await claimed.ReadAsync(cancellation))
+        {
+            return null;
+        }
+
+        var identity = new SiloIdentity(claimed.GetGuid(0), claimed.GetGuid(1), (ulong)claimed.GetInt64(2));
+        return (new ClaimedStore(identity, claimed.GetInt32(4), await claimed.GetFieldValueAsync<Guid?>(5, cancellation)), claimed.GetBoolean(3));
     }
 
     private static StoreInUseException InUse(StoreWatch watch) => new($"The store in the database is in use by another server: {watch.Owner}");
@@ -121,3 +125,6 @@ internal static class StoreOwner
         return command;
     }
 }
+
+/// <summary>The identity and format level of a store that was just claimed, and its <see cref="PostgresStore.FormerClaim"/>.</summary>
+internal readonly record struct ClaimedStore(SiloIdentity Identity, int Level, Guid? FormerClaim);

@@ -24,7 +24,6 @@ internal sealed class StoreWriter : IDisposable
 
     private readonly StoreConnection _connection;
     private readonly TimeProvider _time;
-    private readonly Action<Exception> _fail;
     private readonly Action<string> _log;
     private readonly CommittedBatches _committed;
     private readonly DatabaseOutage _outage;
@@ -32,9 +31,11 @@ internal sealed class StoreWriter : IDisposable
     private readonly List<StoreTask> _taken = [];
     private readonly Thread _thread;
     private readonly Lock _gate = new();
+    private Action<Exception>? _fail;
     private StoreBatch _batch;
     private long _number;
     private long _writingSince;
+    private long _answeredAt;
     private JournalStatistics _statistics;
     private volatile bool _isAway;
     private volatile bool _isFull;
@@ -46,7 +47,7 @@ internal sealed class StoreWriter : IDisposable
         _connection = connection;
         _committed = committed;
         _batch = committed.Begin();
-        (_time, _fail, _log) = (time, fail, log);
+        (_time, _fail, _log, _answeredAt) = (time, fail, log, time.GetTimestamp());
         _outage = new DatabaseOutage(
             reason => log($"PostgreSQL unreachable, publishes wait for it: {reason}"), () => log("PostgreSQL reachable again"));
         _thread = new Thread(Run) { IsBackground = true, Name = "store" };
@@ -63,6 +64,9 @@ internal sealed class StoreWriter : IDisposable
 
     /// <summary>The database does not answer. Any thread.</summary>
     public bool IsAway => _isAway;
+
+    /// <summary>The database is away, or has been silent for so long that a standby may have taken over. Any thread.</summary>
+    public bool IsOutOfTouch => _isAway || _time.GetElapsedTime(Volatile.Read(ref _answeredAt)) >= StoreWatch.Silence;
 
     /// <summary>The database has no room. Any thread.</summary>
     public bool IsFull => _isFull;
@@ -82,6 +86,9 @@ internal sealed class StoreWriter : IDisposable
     }
 
     public void Start() => _thread.Start();
+
+    /// <summary>Reports that the store is lost to this server, only the first time. Any thread.</summary>
+    public void Fail(Exception reason) => Interlocked.Exchange(ref _fail, null)?.Invoke(reason);
 
     /// <summary>Queues a task, from any thread.</summary>
     public void Add(in StoreTask task)
@@ -135,7 +142,7 @@ internal sealed class StoreWriter : IDisposable
         }
         catch (Exception exception)
         {
-            _fail(exception);
+            Fail(exception);
         }
     }
 
@@ -330,6 +337,7 @@ internal sealed class StoreWriter : IDisposable
 
     private void Return()
     {
+        Volatile.Write(ref _answeredAt, _time.GetTimestamp());
         if (_isAway)
         {
             // Other sessions may have begun while the database was restricted, such as to reading only.

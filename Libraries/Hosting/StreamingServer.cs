@@ -38,6 +38,11 @@ internal sealed class StreamingServer(
     /// <summary>Category of log lines of the streaming server as a whole; its lines begin with <c>STREAM:</c>.</summary>
     public const string LogCategory = "Bayou.Streaming";
 
+    /// <summary>Time for a server that has lost its database to hear that a standby has taken over, and to give way.</summary>
+    private static readonly TimeSpan GivingWay = TimeSpan.FromSeconds(5);
+
+    private static readonly TimeSpan ProbePause = TimeSpan.FromMilliseconds(250);
+
     private readonly CancellationTokenSource _stopping = new();
     private readonly ILogger _logger = loggers.CreateLogger(LogCategory);
     private TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -89,7 +94,7 @@ internal sealed class StreamingServer(
         {
             await partition.RequireUniqueAsync(cancellationToken);
         }
-        else if (options.ServesStreaming && turn is null && await gateway.IsTakenAsync())
+        else if (options.ServesStreaming && turn is null && await IsTakenAsync(cancellationToken))
         {
             throw new IOException($"Discovered another streaming server with cluster id {options.Streaming.ClusterId} in the NATS system");
         }
@@ -162,6 +167,23 @@ internal sealed class StreamingServer(
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public void Dispose() => _stopping.Dispose();
+
+    /// <summary>Whether another server answers for this cluster id, and goes on doing so.</summary>
+    private async Task<bool> IsTakenAsync(CancellationToken cancellation)
+    {
+        var (start, patience) = (time.GetTimestamp(), store.IsRemote && options.Streaming.FaultToleranceGroup.Length > 0 ? GivingWay : TimeSpan.Zero);
+        while (await gateway.IsTakenAsync())
+        {
+            if (time.GetElapsedTime(start) >= patience)
+            {
+                return true;
+            }
+
+            await Task.Delay(ProbePause, time, cancellation);
+        }
+
+        return false;
+    }
 
     /// <summary>Logs the streams that the store has, so that a start on the wrong directory shows. Clients do not wait for the count.</summary>
     private async Task TellStreamsAsync()

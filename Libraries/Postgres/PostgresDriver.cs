@@ -23,7 +23,7 @@ internal sealed class PostgresDriver : IDatabaseDriver
     public static PostgresDriver Instance { get; } = new();
 
     /// <summary>The feature that adds stores in PostgreSQL.</summary>
-    public static ServerFeature Feature { get; } = new(ServerFeature.Postgres, AddStoreCheck, Databases: Instance);
+    public static ServerFeature Feature { get; } = new(ServerFeature.Postgres, AddServices, Databases: Instance);
 
     public string? FindMistakeInSource(string source)
     {
@@ -55,13 +55,19 @@ internal sealed class PostgresDriver : IDatabaseDriver
 
     public StoreLocation PlaceOf(ServerOptions options) => new DatabaseLocation(options);
 
-    private static void AddStoreCheck(WebApplicationBuilder builder, ServerOptions options)
+    private static void AddServices(WebApplicationBuilder builder, ServerOptions options)
     {
         if (options.Streaming.Store == StoreKind.Sql)
         {
             builder.Services.AddHealthChecks().Add(new(
                 "store", static provider => new StoreCheck((PostgresStore)provider.GetRequiredService<ISiloStore>()), failureStatus: null,
                 tags: [HealthPages.Readiness]));
+        }
+
+        if (options.Streaming is { Store: StoreKind.Sql, FaultToleranceGroup.Length: > 0 })
+        {
+            builder.Services.AddHostedService(
+                static provider => ActivatorUtilities.CreateInstance<Succession>(provider, (PostgresStore)provider.GetRequiredService<ISiloStore>()));
         }
     }
 }

@@ -36,7 +36,7 @@ public sealed partial class ProjectTests
         ],
         ["Testing"] = ["Hosting"],
         ["Dashboard"] = ["Gateway", "Gateway.Pages", "Grains.Interfaces", "Hosting"],
-        ["Postgres"] = ["Grains.Interfaces", "Hosting", "Import", "Storage", "Storage.Postgres"],
+        ["Postgres"] = ["Gateway", "Grains.Interfaces", "Hosting", "Import", "Storage", "Storage.Postgres"],
         ["Telemetry"] = ["Gateway", "Grains", "Hosting", "Storage"],
         ["Silo"] =
         [
