@@ -20,7 +20,7 @@ public sealed class StoreWatch : IDisposable
     private const string Query = """
         SELECT Epoch, Batch, Server, Backend = 0, pid IS NOT NULL,
             coalesce(state, '') = 'active' AND wait_event_type IS DISTINCT FROM 'Client',
-            History NOT IN ('', DatabaseHistory()), current_setting('transaction_read_only')::boolean
+            History NOT IN ('', DatabaseHistory()), current_setting('transaction_read_only')::boolean, coalesce(Claim::text, ''), Owner.tableoid
         FROM Owner LEFT JOIN pg_stat_activity ON pid = Backend AND pid <> pg_backend_pid() AND application_name LIKE 'bayou%'
         """;
 
@@ -29,11 +29,14 @@ public sealed class StoreWatch : IDisposable
     private readonly DatabaseOutage _outage;
     private (long Epoch, long Batch)? _seen;
 
-    /// <summary>The last value of <see cref="_seen"/>, which outlasts an outage.</summary>
-    private (long Epoch, long Batch) _last;
+    /// <summary>The row that was seen last, which outlasts an outage. Only the claim tells owners apart: after a restore, an epoch is given again.</summary>
+    private (long Epoch, long Batch, string Claim) _last;
+
+    /// <summary>The id of the table that had this row, or 0. A restore creates new tables.</summary>
+    private uint _table;
 
     /// <summary>The highest row from which the database went back. The owner writes what is missing again, one transaction after the other.</summary>
-    private (long Epoch, long Batch) _owed;
+    private (long Epoch, long Batch, string Claim) _owed;
 
     private long _seenAt;
     private long? _absentSince;
@@ -136,11 +139,13 @@ public sealed class StoreWatch : IDisposable
         var seen = (owner.GetInt64(0), owner.GetInt64(1));
         Owner = owner.GetString(2);
 
-        // A restore in one transaction shows only in a row that has gone back. Its session may still be there, so only a write proves an owner after that.
-        var hasGoneBack = seen.CompareTo((_last.Epoch, _last.Batch - (_seen is null ? MaxLostBeats : 0))) < 0;
-        _owed = hasGoneBack && (_last.Epoch != _owed.Epoch || _last.Batch > _owed.Batch) ? _last : _owed;
-        var hasWritten = _seen is { } before && seen.CompareTo(before) > 0 && (seen.Item1 != _owed.Epoch || seen.Item2 >= _owed.Batch);
-        (_last, IsRestored) = (seen, hasGoneBack || (IsRestored && !(hasWritten && owner.GetBoolean(4))));
+        // A restore in one transaction shows no missing tables. The session of the dump may still be there, so only a write proves an owner after that.
+        var (claim, table) = (owner.GetString(8), owner.GetFieldValue<uint>(9));
+        var hasGoneBack = (_table != 0 && table != _table) || seen.CompareTo((_last.Epoch, _last.Batch - (_seen is null ? MaxLostBeats : 0))) < 0;
+        _owed = hasGoneBack && ((_last.Epoch, _last.Claim) != (_owed.Epoch, _owed.Claim) || _last.Batch > _owed.Batch) ? _last : _owed;
+        var isOwed = (seen.Item1, claim) == (_owed.Epoch, _owed.Claim) && seen.Item2 < _owed.Batch;
+        var hasWritten = _seen is { } before && seen.CompareTo(before) > 0 && !isOwed;
+        (_last, _table, IsRestored) = ((seen.Item1, seen.Item2, claim), table, hasGoneBack || (IsRestored && !(hasWritten && owner.GetBoolean(4))));
         if (_seen?.Epoch != seen.Item1)
         {
             _absentSince = null;
