@@ -49,7 +49,7 @@ internal sealed class CopyStep(ulong last)
             var sequence = _taken[verdict.Place].Sequence;
             if (verdict.Reason != PublishRefusal.Duplicate)
             {
-                StopAt(sequence, verdict.Reason);
+                StopAt(sequence, verdict);
                 break;
             }
 
@@ -72,8 +72,9 @@ internal sealed class CopyStep(ulong last)
     }
 
     /// <summary>All behind a refused message are refused with it, and come again.</summary>
-    private void StopAt(ulong refused, PublishRefusal reason)
+    private void StopAt(ulong refused, PublishVerdict verdict)
     {
+        var reason = verdict.Reason;
         _aside.RemoveAll(message => message.Sequence > refused);
         if (reason == PublishRefusal.CounterBroken)
         {
@@ -87,7 +88,7 @@ internal sealed class CopyStep(ulong last)
         }
         else
         {
-            HoldAt(refused, reason == PublishRefusal.Sealed ? "the stream is sealed" : "the stream is full");
+            HoldAt(refused, reason == PublishRefusal.Sealed ? "the stream is sealed" : reason == PublishRefusal.Other ? verdict.Detail : "the stream is full");
         }
     }
 }

@@ -29,6 +29,9 @@ internal sealed partial class Counters(StreamTail stream)
 
     private readonly Dictionary<string, Total> _totals = new(StringComparer.Ordinal);
 
+    /// <summary>Whether the last <see cref="Add"/> or <see cref="CanAdd"/> has failed only because a total cannot be read now.</summary>
+    public bool IsUnreadable { get; private set; }
+
     private RecordEncryption Encryption => stream.Messages.Encryption;
 
     private RecordBatchBuilder Builder => field ??= new(Encryption, isKept: false);
@@ -49,6 +52,7 @@ internal sealed partial class Counters(StreamTail stream)
     /// <summary>Whether <see cref="Add"/> will take every message of a client's batch, one after the other.</summary>
     public bool CanAdd(in RecordBatch batch)
     {
+        IsUnreadable = false;
         var totals = new Dictionary<string, BigInteger>(StringComparer.Ordinal);
         foreach (var message in batch)
         {
@@ -73,6 +77,7 @@ internal sealed partial class Counters(StreamTail stream)
     public string? Add(scoped in Record message, ulong sequence, bool isSourced, out Record stored)
     {
         stored = default;
+        IsUnreadable = false;
         var subject = stream.SubjectOf(message);
         var own = Encryption.OpenHeaders(message.Headers);
         if (IncrementOf(own) is not { } increment || Find(subject) is not var (_, value, sources)
@@ -164,6 +169,7 @@ internal sealed partial class Counters(StreamTail stream)
         catch (UnreadableException)
         {
             // The reader has reported the damage, and increments are refused until it is repaired.
+            IsUnreadable = true;
             return null;
         }
     }

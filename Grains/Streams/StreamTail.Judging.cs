@@ -35,7 +35,7 @@ internal sealed partial class StreamTail
         var (ids, written) = (new HashSet<Hash128>(), new SubjectIndex());
         if (Settings.IsCounter && !_counters!.CanAdd(batch))
         {
-            return new(0, PublishRefusal.CounterBroken);
+            return RefuseIncrement(place: 0);
         }
 
         foreach (var record in batch)
@@ -184,9 +184,9 @@ internal sealed partial class StreamTail
             return new(place, PublishRefusal.RollupNotAllowed);
         }
 
-        if (headers.Features.HasFlag(PublishFeatures.Scheduler) && HasOtherThanSchedule(EndedBy(record.Headers)))
+        if (headers.Features.HasFlag(PublishFeatures.Scheduler) && JudgeEnd(EndedBy(record.Headers), place) is { } refusal)
         {
-            return new(place, PublishRefusal.NoSchedule);
+            return refusal;
         }
 
         return Settings.DiscardsNew ? JudgeRoom(record, count, size, SizeOf(record, last + 1, now), place) : null;
@@ -224,11 +224,18 @@ internal sealed partial class StreamTail
 
     private bool IsRollup(in Record record) => Settings.AllowsRollup && PublishHeaders.Read(record.Headers).Rollup is Rollup.Subject or Rollup.All;
 
-    /// <summary>Whether a subject has messages, and its newest one is no schedule.</summary>
-    private bool HasOtherThanSchedule(ReadOnlySpan<byte> subject) =>
-        !subject.IsEmpty && _subjects.TryFindNewest(subject, out var newest, out _) && !IsSchedule(newest);
+    /// <summary>A refusal that may pass, so that a source waits and a client can try again.</summary>
+    private static PublishVerdict Unreadable(int place) => new(place, PublishRefusal.Other, Detail: "the message that it depends on cannot be read now");
 
-    private bool IsSchedule(ulong sequence)
+    private PublishVerdict RefuseIncrement(int place) => _counters!.IsUnreadable ? Unreadable(place) : new(place, PublishRefusal.CounterBroken);
+
+    /// <summary>Refuses the end of a schedule if its subject has messages, and the newest one is no schedule.</summary>
+    private PublishVerdict? JudgeEnd(ReadOnlySpan<byte> subject, int place) => subject.IsEmpty || !_subjects.TryFindNewest(subject, out var newest, out _)
+        ? null
+        : IsSchedule(newest) switch { true => null, false => new(place, PublishRefusal.NoSchedule), null => Unreadable(place) };
+
+    /// <summary>Null if the message cannot be read now.</summary>
+    private bool? IsSchedule(ulong sequence)
     {
         try
         {
@@ -238,7 +245,7 @@ internal sealed partial class StreamTail
         catch (UnreadableException)
         {
             // The reader has reported the damage. Until it is repaired, the message must not be removed on a guess.
-            return false;
+            return null;
         }
     }
 }

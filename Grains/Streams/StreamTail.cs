@@ -348,7 +348,7 @@ internal sealed partial class StreamTail
     {
         if (_counters!.Add(increment, sequence, isSourced, out stored) is not { } total)
         {
-            return new(place, PublishRefusal.CounterBroken);
+            return RefuseIncrement(place);
         }
 
         counted.Add(NewRecord.Of(stored));
@@ -420,7 +420,7 @@ internal sealed partial class StreamTail
 
         // A schedule replaces all earlier messages of its subject, so it is the oldest one. Later messages are not the schedule's, and stay.
         if (Settings.AllowsSchedules && EndedBy(headers) is { IsEmpty: false } ended && _subjects.TryFindOldest(ended, out var schedule, out _)
-            && schedule != sequence && IsSchedule(schedule))
+            && schedule != sequence && IsSchedule(schedule) == true)
         {
             EndSchedule(ended, schedule);
         }
