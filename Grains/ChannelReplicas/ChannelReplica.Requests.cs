@@ -171,11 +171,9 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or no leader is known, or the channel has ended.</exception>
     internal async Task RequireLeadingAsync(bool underLease = false, bool onlyReads = false)
     {
-        if (!underLease && !onlyReads && Volatile.Read(ref _failedChanges) is var failed && failed != _settledChanges)
+        if (!underLease && !onlyReads)
         {
-            // An empty entry is applied after all that was proposed before.
-            await _replica.ProposeAsync(ReadOnlyMemory<byte>.Empty);
-            _settledChanges = failed;
+            await SettleChangesAsync();
         }
 
         if (!underLease || !HoldsLease)
@@ -196,6 +194,18 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
                 Reason = ReplicaUnavailability.NotLeader,
                 Leader = LeaderName,
             };
+        }
+    }
+
+    /// <summary>Waits until the state shows the outcome of the changes of subscriptions that have failed.</summary>
+    /// <exception cref="ReplicaUnavailableException">The database is still away.</exception>
+    internal async Task SettleChangesAsync()
+    {
+        if (Volatile.Read(ref _failedChanges) is var failed && failed != _settledChanges)
+        {
+            // An empty entry is applied after all that was proposed before.
+            await _replica.ProposeAsync(ReadOnlyMemory<byte>.Empty);
+            _settledChanges = failed;
         }
     }
 

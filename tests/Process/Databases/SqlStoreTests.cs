@@ -319,6 +319,29 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
             (await http.GetStringAsync(page, TestContext.Current.CancellationToken)).Contains("\"is_offline\": true", StringComparison.Ordinal));
     }
 
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Durable_whose_move_failed_in_an_outage_goes_on_from_where_it_is_stored()
+    {
+        await using var database = await StartDatabaseAsync();
+        await database.ExecuteAsync("CREATE ROLE keeper LOGIN; GRANT CREATE ON DATABASE postgres TO keeper");
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, $"{database.ConnectionString};Username=keeper"));
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(connection);
+        await client.PublishAsync("pair", 1, 3);
+        var subscription = await client.SubscribeAsync("pair", static request => (request.DurableName, request.AckWaitInSecs) = ("d", 3600));
+        await subscription.TakeAndAckAsync(3);
+
+        // This writes the acks, so that the move is the first write that fails.
+        await server.AdministerAsync("channel move-durable pair d --to first --dry-run");
+        await database.ExecuteAsync("REVOKE INSERT ON bayou_store.Entry FROM keeper");
+        await server.AdministerAsync("channel move-durable pair d --to first", exitCode: 3);
+        await database.ExecuteAsync("GRANT INSERT ON bayou_store.Entry TO keeper");
+
+        Assert.Equal([1UL, 2UL, 3UL], (await subscription.TakeAndAckAsync(3)).Select(static message => message.Sequence));
+    }
+
     private static async Task<ServerProcess> StandByAsync(ServerProcess active)
     {
         var standby = ServerProcess.Begin(active.Launch with { Port = FreePort.Find(), MonitoringPort = FreePort.Find() });
