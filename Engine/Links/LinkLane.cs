@@ -172,8 +172,8 @@ internal sealed partial class LinkLane(
             onRefused(begun);
         }
 
-        // Log a reason only when it changes.
-        var reason = exception is OperationCanceledException ? "the connection was closed, or took too long" : exception.Message;
+        // Log a reason only when it changes. TLS has its own in the innermost exception.
+        var reason = exception is OperationCanceledException ? "the connection was closed, or took too long" : exception.GetBaseException().Message;
         if (reason != _lastReason)
         {
             _lastReason = reason;

@@ -120,7 +120,7 @@ internal sealed partial class LinkListener : IAsyncDisposable
         }
         catch (Exception exception) when (exception is InvalidDataException or AuthenticationException)
         {
-            LogRefused(name, exception.Message);
+            LogRefused(name, (exception is AuthenticationException ? exception.GetBaseException() : exception).Message);
         }
         catch (Exception exception) when (exception is IOException or OperationCanceledException or SocketException or ObjectDisposedException)
         {
