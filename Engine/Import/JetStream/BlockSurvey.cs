@@ -32,7 +32,7 @@ internal sealed class BlockSurvey
     /// <param name="config">The settings of the stream.</param>
     /// <param name="deleted">The messages that are known to be deleted; the survey adds those that it finds.</param>
     /// <param name="changes">Changes in the Raft log.</param>
-    /// <param name="cutBatchAt">The last sequence, if a kill may have cut an atomic batch short there; else 0.</param>
+    /// <param name="cutBatchAt">The last sequence, if a kill or a stop has cut an atomic batch short there; else 0.</param>
     public BlockSurvey(JsonElement config, SequenceBits deleted, LoggedChanges? changes, ulong cutBatchAt)
     {
         (_deleted, _purges, _cutBatchAt) = (deleted, changes?.Purges.ConvertAll(static purge => purge.Copy()) ?? [], cutBatchAt);
@@ -132,8 +132,8 @@ internal sealed class BlockSurvey
             return false;
         }
 
-        var id = HeaderLines.Find(record.Headers, "Nats-Batch-Id"u8);
-        var isOfIt = !id.IsEmpty && HeaderLines.Find(record.Headers, "Nats-Batch-Commit"u8).IsEmpty && id.SequenceEqual(_cutBatch ??= id.ToArray());
+        var id = HeaderLines.FindOpenBatch(record.Headers);
+        var isOfIt = !id.IsEmpty && id.SequenceEqual(_cutBatch ??= id.ToArray());
         _cutBatchAt = isOfIt ? _cutBatchAt - 1 : 0;
         return isOfIt;
     }
@@ -221,6 +221,10 @@ internal static class HeaderLines
 
         return [];
     }
+
+    /// <summary>The id of the atomic batch that goes on after a message; empty if there is none.</summary>
+    public static ReadOnlySpan<byte> FindOpenBatch(ReadOnlySpan<byte> headers) =>
+        Find(headers, "Nats-Batch-Commit"u8).IsEmpty ? Find(headers, "Nats-Batch-Id"u8) : [];
 
     /// <summary>A header block without one of its lines; empty if that was the only one.</summary>
     public static ReadOnlySpan<byte> Without(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> name)

@@ -114,9 +114,10 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
                 ? new NatsConsumer(name, description, ReadProgress(folder, description.Key))
                 : null;
         }
-        catch (InvalidDataException exception)
+        catch (Exception exception) when (exception is InvalidDataException or SourceException)
         {
-            report(folder.DamageIn(Description.File, $"{exception.Message}; the consumer is left out"));
+            // The keys have opened its stream. nats-server can lose a consumer when its cipher changes, and leaves the folder with a former key.
+            report(folder.DamageIn(Description.File, $"{exception.Message.TrimEnd('.')}; the consumer is left out"));
             return null;
         }
     }

@@ -26,6 +26,9 @@ public sealed class StreamMessages
     private bool _isIndexCurrent;
     private JsonElement _config;
 
+    /// <summary>The sequence of the newest message if it is of an atomic batch, and not its last one; else 0.</summary>
+    private ulong _inBatchAt;
+
     internal StreamMessages(NatsFolder folder, string stream, StoreKeys keys, FileKey? key)
     {
         // A purge makes the new folder first, and then puts it in the place of the old one.
@@ -188,13 +191,21 @@ public sealed class StreamMessages
     internal void Settle(JsonElement config, LoggedChanges? changes = null, Func<ulong, bool>? isRemoved = null)
     {
         _config = config;
-        if (_isIndexCurrent && isRemoved is null && changes is null or { IsEmpty: true })
+        var cutBatchAt = _hasStagedBatches && changes is null && _inBatchAt == LastSequence ? _inBatchAt : 0;
+        if (cutBatchAt > 0 && ReplacesMessages(config))
+        {
+            // nats-server stores the rest of the batch at its next start. Without that, a subject could have neither its old message nor its new one.
+            _damage.Add(_blocks[^1].DamageAt(
+                _blocks[^1].Length, "it ends in the middle of an atomic batch, which may have replaced messages. Start nats-server once more, and stop it"));
+        }
+
+        if (_isIndexCurrent && cutBatchAt == 0 && isRemoved is null && changes is null or { IsEmpty: true })
         {
             (Count, Bytes) = (_index.Messages, _index.Bytes);
             return;
         }
 
-        var survey = new BlockSurvey(config, _index.Deleted, changes, cutBatchAt: _hasStagedBatches && changes is null ? LastSequence : 0)
+        var survey = new BlockSurvey(config, _index.Deleted, changes, cutBatchAt)
         {
             StoredTo = LastSequence,
             HasBlockIndexes = _hasBlockIndexes,
@@ -258,6 +269,10 @@ public sealed class StreamMessages
         return (weight, sequence => !kept.Contains(sequence) && (sequence < _index.FirstSequence || deleted.Contains(sequence) || seen.Contains(sequence)));
     }
 
+    /// <summary>Whether a new message can remove an older one.</summary>
+    private static bool ReplacesMessages(JsonElement config) => config.Flag("allow_rollup_hdrs") || config.Number("max_msgs_per_subject") > 0
+        || (config.Text("discard") != "new" && (config.Number("max_msgs") > 0 || config.Number("max_bytes") > 0));
+
     /// <summary>Loads blocks in turn, each while the caller works on the one before.</summary>
     private static IEnumerable<(BlockFile File, LoadedBlock Block)> LoadAll(IEnumerable<BlockFile> blocks)
     {
@@ -306,6 +321,10 @@ public sealed class StreamMessages
                 var record = block[place];
                 hasRecord |= !record.IsTombstone && record.Sequence > 0;
                 Raise(record.Sequence, record.Timestamp);
+                if (_hasStagedBatches && record.IsMessage)
+                {
+                    _inBatchAt = HeaderLines.FindOpenBatch(record.Headers).IsEmpty ? 0 : record.Sequence;
+                }
             }
         }
 

@@ -203,13 +203,34 @@ public sealed class NatsDirectoryTests
         DamageWithout(2, new NatsFiles().WithStream(""","retention":"workqueue" """).With("msgs/3.blk", BlockOf(3, 5))
             .With("msgs/2.idx", [22, 1, .. Numbers(2, 0, 3, 0, 4, 0, 0), .. new byte[8]])));
 
-    [Fact]
-    public void AtomicBatchWithoutItsEnd_IsLeftOut()
+    /// <summary>An orderly stop in the middle of a commit writes the index too.</summary>
+    [Theory]
+    [InlineData("", false, false)]
+    [InlineData("", true, false)]
+    [InlineData(""","max_msgs":9,"discard":"new" """, false, false)]
+    [InlineData(""","max_msgs":9""", false, true)]
+    [InlineData(""","max_bytes":900""", false, true)]
+    [InlineData(""","max_msgs_per_subject":9""", true, true)]
+    [InlineData(""","allow_rollup_hdrs":true""", false, true)]
+    public void AtomicBatchWithoutItsEnd_IsLeftOut_AndIsDamageIfItMayHaveReplacedMessages(string settings, bool hasIndex, bool isDamage)
     {
         byte[] whole = [.. Stored(1, 1, header: "Nats-Batch-Id: x"), .. Stored(1, 2, header: "Nats-Batch-Id: x\r\nNats-Batch-Commit: 1")];
-        var files = new NatsFiles().WithStream().With("batches/x/meta.inf", [])
-            .With("msgs/1.blk", [.. whole, .. Stored(1, 3, header: "Nats-Batch-Id: x"), .. Stored(1, 4, header: "Nats-Batch-Id: x")]);
+        var files = new NatsFiles().WithStream(settings).With("batches/x/meta.inf", []).With("msgs/1.blk", whole);
         Assert.Equal([1, 2], files.ReadSequences());
+        Assert.Empty(files.Damage);
+
+        files.With("msgs/1.blk", [.. whole, .. Stored(1, 3, header: "Nats-Batch-Id: x"), .. Stored(1, 4, header: "Nats-Batch-Id: x")]);
+        Assert.Equal([1, 2], (hasIndex ? files.WithIndex(4, (1, 4)) : files).ReadSequences());
+        Assert.Equal(isDamage ? ["n1/$G/streams/S/msgs/1.blk"] : [], files.Damage.Select(static damage => damage.File));
+    }
+
+    /// <summary>A change of cipher can make nats-server lose a consumer. It starts without that one, and leaves its folder with the former key.</summary>
+    [Fact]
+    public void ConsumerThatNoKeyOpens_IsDamage()
+    {
+        var files = Stopped().With("obs/c/meta.inf", new byte[80]).With("obs/c/meta.key", new byte[72]);
+        Assert.Empty(files.Open().ReadStreams().Single().Consumers);
+        Assert.Contains("prev_key", Assert.Single(files.Damage).ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
