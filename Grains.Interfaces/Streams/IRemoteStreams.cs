@@ -146,6 +146,9 @@ public sealed record StreamHandover(ConsumerSettings[] Consumers, SourceOffset[]
     /// <summary>The stream's newest configuration, in JSON; null for the one that it has here.</summary>
     public string? Config { get; init; }
 
+    /// <summary>The bytes that its messages count on the old server; 0 if that is not known.</summary>
+    public long Bytes { get; init; }
+
     /// <summary>The consumers from which clients are still reading.</summary>
     public string[] InUse { get; init; } = [];
 

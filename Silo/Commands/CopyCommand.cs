@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Bayou.Grains.Interfaces.Streams;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;
@@ -121,12 +122,11 @@ internal sealed class CopyCommand(MessagingConsole console)
 
             await Task.Delay(Pause, TimeProvider.System, cancellation);
         }
-
-        static ulong CountOf(JsonNode info) => (ulong?)info["state"]!["messages"] ?? 0;
     }
 
     private static async Task<(string Line, ulong Last)> CopyAsync(string name, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
     {
+        await RequireVersionAsync(name, source, target, cancellation);
         await using var backup = new FileStream(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, 4096, FileOptions.DeleteOnClose);
         var saved = await source.SaveAsync(name, backup, cancellation);
         var config = saved["config"]!.DeepClone();
@@ -140,6 +140,11 @@ internal sealed class CopyCommand(MessagingConsole console)
 
         // The limits and origins of the new stream act at once, so the counts may differ. A lower last sequence is always an error.
         var restored = await target.AskAsync($"STREAM.INFO.{name}", body: null, cancellation);
+        if (name == ServerStreams.MqttRetained && target.NatsVersion is not null)
+        {
+            await target.ConvertRetainedAsync(CountOf(restored), cancellation);
+        }
+
         var (messages, consumers) = (Count("messages"), Count("consumer_count"));
         return LastOf(restored) < LastOf(saved) ? throw new IOException($"the copy ends at sequence {LastOf(restored)}, and not at {LastOf(saved)}")
             : ($"{messages} messages, {consumers} consumers{(wasInMemory ? ", now with file storage" : "")}", LastOf(saved));
@@ -147,6 +152,38 @@ internal sealed class CopyCommand(MessagingConsole console)
         string Count(string field) => ((ulong?)restored["state"]![field] ?? 0, (ulong?)saved["state"]![field] ?? 0) is var (there, here) && there == here
             ? $"{there}"
             : $"{there} of {here}";
+    }
+
+    /// <summary>Refuses a stream that an older nats-server would restore and count in full, and then not serve.</summary>
+    private static async Task RequireVersionAsync(string stream, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
+    {
+        if (target.NatsVersion is not { Major: 2, Minor: < 14 and var minor })
+        {
+            return;
+        }
+
+        var info = await source.AskAsync($"STREAM.INFO.{stream}", body: null, cancellation);
+        if (minor < 10 && stream == ServerStreams.MqttRetained)
+        {
+            throw new IOException("nats-server 2.9 would refuse all clients of MQTT beside it: use 2.10 or later, or go on without retained messages");
+        }
+
+        if (minor < 10 && CountOf(info) > 0 && (ulong)info["state"]!["first_seq"]! + CountOf(info) <= LastOf(info))
+        {
+            throw new IOException("nats-server 2.9 cannot read the messages behind a deleted one: use 2.10 or later");
+        }
+
+        // There, a source that cannot store a message gives up its consumer, and a stream of interest then drops what only that one wanted.
+        foreach (var origin in (info["sources"] as JsonArray ?? []).Where(static origin => origin!["external"] is null && origin["error"] is not null))
+        {
+            var name = (string)origin!["name"]!;
+            if ((await source.ListAsync(cancellation)).Contains(name, StringComparer.Ordinal)
+                && await source.AskAsync($"STREAM.INFO.{name}", body: null, cancellation) is var other
+                && (string?)other["config"]!["retention"] == "interest" && CountOf(other) > 0)
+            {
+                throw new IOException($"it has yet to take messages of {name}, which nats-server drops before 2.14: make room for them first");
+            }
+        }
     }
 
     /// <summary>nats-server starts a consumer with memory storage where its settings say, which for some is the present end of the stream.</summary>
@@ -167,6 +204,8 @@ internal sealed class CopyCommand(MessagingConsole console)
 
         static ulong OwedTo(JsonNode consumer) => ((ulong?)consumer["num_pending"] ?? 0) + ((ulong?)consumer["num_ack_pending"] ?? 0);
     }
+
+    private static ulong CountOf(JsonNode info) => (ulong?)info["state"]!["messages"] ?? 0;
 
     private static ulong LastOf(JsonNode info) => (ulong)info["state"]!["last_seq"]!;
 }

@@ -1,5 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
+using Bayou.Gateway.Mqtt.Stores;
+using Bayou.Grains.Interfaces.Streams;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;
@@ -13,6 +15,10 @@ internal sealed class StreamTransfer(NatsConnection nats, TimeSpan? timeout)
 
     /// <summary>A server answers the last chunk only when it has unpacked the whole backup.</summary>
     private static readonly TimeSpan UnpackTimeout = TimeSpan.FromHours(1);
+
+    /// <summary>The version of the server if it is a nats-server; null for Bayou.</summary>
+    public Version? NatsVersion => nats.ServerInfo is { } info && !info.GoVersion.StartsWith(".NET", StringComparison.Ordinal)
+        && Version.TryParse(info.Version.Split('-', '+')[0], out var version) ? version : null;
 
     private TimeSpan Timeout => timeout ?? DefaultTimeout;
 
@@ -28,7 +34,8 @@ internal sealed class StreamTransfer(NatsConnection nats, TimeSpan? timeout)
     /// <summary>Writes a backup to a file, and returns the stream's configuration and state.</summary>
     public async Task<JsonNode> SaveAsync(string stream, Stream backup, CancellationToken cancellation)
     {
-        var inbox = nats.NewInbox();
+        // An inbox of the connection shares a subscription with a wildcard, and a server waits two seconds for one without.
+        var inbox = $"{nats.Opts.InboxPrefix}.{Nuid.NewNuid()}";
         await using var chunks = await nats.SubscribeCoreAsync<byte[]>(
             inbox, opts: new NatsSubOpts { StartUpTimeout = Timeout, IdleTimeout = Timeout }, cancellationToken: cancellation);
         var saved = await AskAsync($"STREAM.SNAPSHOT.{stream}", new JsonObject { ["deliver_subject"] = inbox, ["chunk_size"] = ChunkBytes }, cancellation);
@@ -57,6 +64,24 @@ internal sealed class StreamTransfer(NatsConnection nats, TimeSpan? timeout)
         {
             length = await backup.ReadAsync(chunk, cancellation);
             await RequestAsync((string)begun["deliver_subject"]!, chunk[..length], length > 0 ? Timeout : timeout ?? UnpackTimeout, cancellation);
+        }
+    }
+
+    /// <summary>Publishes the retained messages of MQTT again, which replaces each with one that nats-server reads.</summary>
+    public async Task ConvertRetainedAsync(ulong messages, CancellationToken cancellation)
+    {
+        for (var (next, left) = (1UL, messages); left > 0; left--)
+        {
+            var request = new JsonObject { ["seq"] = next, ["next_by_subj"] = ">" };
+            var message = (await AskAsync($"STREAM.MSG.GET.{ServerStreams.MqttRetained}", request, cancellation))["message"]!;
+            var (subject, payload) = ((string)message["subject"]!, Convert.FromBase64String((string?)message["data"] ?? ""));
+            next = (ulong)message["seq"]! + 1;
+            if (RetainedForNatsServer.ToJson(subject, Convert.FromBase64String((string?)message["hdrs"] ?? ""), payload) is { } json)
+            {
+                await (json.Length > nats.ServerInfo?.MaxPayload
+                    ? throw new IOException($"{subject} takes {json.Length} bytes in the form of nats-server: raise max_payload there")
+                    : RequestAsync(subject, json, Timeout, cancellation));
+            }
         }
     }
 

@@ -81,11 +81,14 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         // Some versions show no position before the first delivery, and no floor before the first ack. The last message must not be chosen
         // again, which would pass over those that have come since.
         var done = consumer.AckPendingCount == 0 ? consumer.Delivered : consumer.AckFloor;
+
+        // A consumer is ahead of its stream where it waits for a sequence, or where a crash took the last messages. Their sequences will be given again.
+        var after = Math.Min(FloorOf(stream, consumer, config), Math.Max(stream.State.Last, settings.StartAfter));
         return (done.Stream, settings.Start) switch
         {
             (0, ConsumerStart.New) => settings with { Start = ConsumerStart.Time, StartTime = settings.Created },
             (0, ConsumerStart.Time or ConsumerStart.Sequence) => settings,
-            _ => settings with { Start = ConsumerStart.Sequence, StartAfter = FloorOf(stream, consumer, config), StartDeliveries = done.Consumer },
+            _ => settings with { Start = ConsumerStart.Sequence, StartAfter = after, StartDeliveries = done.Consumer },
         };
     }
 
@@ -114,7 +117,7 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         if (problem is not null || dryRun)
         {
             // The size is only part of the check, so that force can open a copy whose old server is gone.
-            return problem ?? await FindOverflowAsync(copy, config);
+            return problem ?? await FindOverflowAsync(copy, config, handover.Bytes);
         }
 
         try
@@ -189,9 +192,9 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
     }
 
     /// <summary>A copy has no limits until it opens, and its messages can count more than on the old server: under a key, or in memory.</summary>
-    private async Task<string?> FindOverflowAsync(StreamSettings copy, StreamConfig config) =>
+    private async Task<string?> FindOverflowAsync(StreamSettings copy, StreamConfig config, long oldBytes) =>
         config.MaxBytes > 0 && await LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).InspectAsync(new StreamQuestion())) is { } held
-            && held.Bytes > (ulong)config.MaxBytes
+            && held.Bytes > (ulong)Math.Max(config.MaxBytes, config.Discard == DiscardPolicy.New ? oldBytes : 0)
             ? $"its messages take {held.Bytes} bytes here, so it would {(config.Discard == DiscardPolicy.New ? "take no publishes" : "drop the oldest")}: "
                 + $"raise its max_bytes on the other server to {held.Bytes} or more"
             : null;

@@ -105,6 +105,7 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
         {
             Consumers = [.. carried],
             Config = stream.Config,
+            Bytes = stream.Bytes,
             InUse = [.. ofClients.Where(static one => !one.Config.Sourcing && (one.Info.PushBound || one.Info.WaitingCount > 0))
                 .Select(static one => one.Info.Name)],
             Repeating = [.. ofClients.Where(one => Repeats(stream, one.Info, one.Config)).Select(static one => one.Info.Name)],

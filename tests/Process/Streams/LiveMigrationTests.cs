@@ -349,6 +349,124 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         }
     }
 
+    /// <summary>nats-server 2.9 counts the messages behind a gap, and cannot read them.</summary>
+    [Fact]
+    public async Task Way_back_succeeds_only_if_the_messages_behind_a_gap_can_be_read_there()
+    {
+        var server = await _servers.StartAsync(BayouServer, "");
+        var here = await _servers.ConnectAsync(server);
+        await FillAsync(here, "GAP", "", 1, 4);
+        await here.Connection.AskJetStreamAsync("STREAM.MSG.DELETE.GAP", """{"seq":2}""");
+        await FillAsync(here, "WHOLE", "\"max_msgs\":2,", 1, 4);
+        var again = await _servers.StartAsync(NatsServer, "");
+        var (exitCode, output) = await CopyAsync(server, again);
+
+        Assert.Equal((Site.IsNats29 ? 1 : 0, Site.IsNats29), (exitCode, output.Contains("again by name: GAP\n", StringComparison.Ordinal)));
+        await ExpectEqualAsync(here, await _servers.ConnectAsync(again), Site.IsNats29 ? ["WHOLE"] : ["WHOLE", "GAP"]);
+    }
+
+    /// <summary>Before 2.14, a source that is full gives up its consumer, and nothing else keeps the messages of a stream of interest.</summary>
+    [Fact]
+    public async Task Way_back_fails_for_a_full_source_whose_origin_would_drop_its_messages()
+    {
+        var server = await _servers.StartAsync(BayouServer, "");
+        var here = await _servers.ConnectAsync(server);
+        await here.CreateAsync("IN", Interest);
+        await here.PutCopyAsync("FULL", "\"sources\":[{\"name\":\"IN\"}],\"max_msgs\":1,\"discard\":\"new\",");
+        await here.PutCopyAsync("ROOMY", "\"sources\":[{\"name\":\"IN\"}],");
+        await PublishAsync(here, "IN", 1, 3);
+        await UntilAsync(here, "FULL", static info => info.GetProperty("sources")[0].TryGetProperty("error", out _));
+        await here.ExpectAsync("ROOMY", "1 2 3");
+        var (_, output) = await CopyAsync(server, await _servers.StartAsync(NatsServer, ""));
+
+        Assert.Equal(!Site.KeepsJobsForSources, output.Contains("FULL: it has yet to take messages of IN", StringComparison.Ordinal));
+        Assert.Contains("ROOMY: 3 messages", output, StringComparison.Ordinal);
+    }
+
+    /// <summary>nats-server 2.9 would refuse all clients of MQTT beside this stream. Later versions need their own form, and Bayou keeps its own.</summary>
+    [Fact]
+    public async Task Way_back_gives_retained_messages_the_form_that_nats_server_reads()
+    {
+        var server = await _servers.StartAsync(BayouServer, "");
+        var here = await _servers.ConnectAsync(server);
+        await here.Connection.AskJetStreamAsync(
+            "STREAM.CREATE.$MQTT_rmsgs", """{"name":"$MQTT_rmsgs","subjects":["$MQTT.rmsgs.>"],"max_msgs_per_subject":1}""");
+        await here.PublishAsync("$MQTT.rmsgs.v1//0.a", "new", "NATS/1.0\r\nNmqtt-Pub:1\r\n\r\n");
+        await here.PublishAsync("$MQTT.rmsgs.b", "old", "NATS/1.0\r\nNmqtt-RTopic:b\r\nNmqtt-RFlags:5\r\n\r\n");
+        await here.PublishAsync("$MQTT.rmsgs.cleared", "");
+        var other = await _servers.StartAsync(BayouServer, "");
+        Assert.Equal(0, (await CopyAsync(server, other)).ExitCode);
+        await ExpectEqualAsync(here, await _servers.ConnectAsync(other), "$MQTT_rmsgs");
+
+        var again = await _servers.StartAsync(NatsServer, "");
+        Assert.Equal(Site.IsNats29 ? 1 : 0, (await CopyAsync(server, again)).ExitCode);
+        var back = await _servers.ConnectAsync(again);
+        if (Site.IsNats29)
+        {
+            Assert.Equal(0, (await back.Connection.AskJetStreamAsync("STREAM.NAMES")).GetProperty("total").GetInt32());
+            return;
+        }
+
+        Assert.Equal(
+            [
+                "",
+                """{"origin":"bayou","subject":"v1//0.a","topic":"v1.0/a","msg":"bmV3","flags":3}""",
+                """{"origin":"bayou","subject":"b","topic":"b","msg":"b2xk","flags":5}""",
+            ],
+            (await back.ReadAsync("$MQTT_rmsgs")).Select(static message => message.Payload));
+    }
+
+    /// <summary>A server waits two seconds for a receiver of its backup whose subscription has a wildcard.</summary>
+    [Fact]
+    public async Task Way_back_does_not_wait_before_each_stream()
+    {
+        const int Count = 20;
+        var server = await _servers.StartAsync(BayouServer, "");
+        var here = await _servers.ConnectAsync(server);
+        await Task.WhenAll(Enumerable.Range(0, Count).Select(number => FillAsync(here, $"S{number}", "", 1, 1)));
+        var again = await _servers.StartAsync(NatsServer, "");
+        var begun = TimeProvider.System.GetTimestamp();
+        Assert.Equal(0, (await CopyAsync(server, again)).ExitCode);
+        Assert.InRange(TimeProvider.System.GetElapsedTime(begun).TotalSeconds, 0, 2 * Count);
+    }
+
+    /// <summary>A power cut can take the messages of a stream, which then gives their sequences again. Its consumers stay where they were.</summary>
+    [Fact]
+    public async Task Consumer_that_is_ahead_of_its_stream_gets_the_next_message()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await FillAsync(there, "S", "", 1, 3);
+        await there.PutConsumerAsync("S");
+        await TakeAsync(there, "S", acknowledges: [true, true, true]);
+        await old.StopAsync();
+        Directory.Delete(Path.Combine(old.Launch.Directory, "store/jetstream/$G/streams/S/msgs"), recursive: true);
+        old = await _servers.RestartAsync(old);
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(await _servers.ConnectAsync(old), here, "S");
+
+        Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
+        await PublishAsync(here, "S", 4, 7);
+        Assert.Equal("4", await TakeAsync(here, "S", acknowledges: [true]));
+    }
+
+    [Fact]
+    public async Task Stream_that_is_beyond_its_limit_on_the_old_server_too_is_finished_with_all_messages()
+    {
+        Assert.SkipWhen(Site.IsNats29, "nats-server 2.9 drops messages when their limit is lowered; BAYOU_NATS_SERVER names a later one.");
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await FillAsync(there, "S", "\"discard\":\"new\",", 1, 3);
+        await there.Connection.AskJetStreamAsync("STREAM.UPDATE.S", """{"name":"S","subjects":["S.>"],"discard":"new","max_bytes":50}""");
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "S");
+
+        Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
+        await ExpectEqualAsync(there, here, "S");
+    }
+
     /// <summary>An update after a restart renews the creation time in older versions, and a start time in the future stands for the next message.</summary>
     [Fact]
     public async Task Consumer_without_an_ack_gets_what_it_is_owed_although_its_start_lies_behind_that()
