@@ -88,17 +88,16 @@ public sealed class PackageTests(PackageFolder packages) : IClassFixture<Package
             var lines = code.Split('\n').Where(static line => !line.StartsWith("#:", StringComparison.Ordinal))
                 .ToLookup(static line => line.StartsWith("using ", StringComparison.Ordinal) && !line.Contains('=', StringComparison.Ordinal));
 
-            // The SDK of an Aspire application adds this using, and the sample turns this warning off.
-            var aspire = code.Contains("DistributedApplication", StringComparison.Ordinal)
-                ? "#pragma warning disable ASPIRECSHARPAPPS001\nusing Aspire.Hosting;"
-                : "";
+            // The SDK of an Aspire application adds this using.
+            var aspire = code.Contains("DistributedApplication", StringComparison.Ordinal) ? "using Aspire.Hosting;" : "";
             await File.WriteAllLinesAsync(
                 Path.Combine(folder, $"Sample{number}.cs"),
                 [aspire, .. lines[true], $"static class Sample{number} {{ static async Task RunAsync(string[] args) {{", .. lines[false], "} }"],
                 TestContext.Current.CancellationToken);
         }
 
-        Assert.True(File.Exists(await packages.CreateProjectAsync("Samples", "return;", [.. PackageFolder.Libraries.Select(static name => $"Bayou.{name}")])));
+        string[] used = [.. PackageFolder.Libraries.Select(static name => $"Bayou.{name}"), "Aspire.Hosting.Dotnet 17.0.0"];
+        Assert.True(File.Exists(await packages.CreateProjectAsync("Samples", "return;", used)));
     }
 
     /// <summary>Starts the program, waits until it prints the first stored message, and kills it.</summary>
