@@ -46,6 +46,10 @@ public sealed class RefusedCertificateTests(TestCertificates certificates) : Sit
             using var caller = await (kind == "leafnode"
                 ? TlsClient.ConnectAsync(PortOf(server), certificates, "node")
                 : TlsClient.ConnectAsServerAsync(PortOf(server), certificates, "node"));
+
+            // A reset could reach the server while it still finishes its part of the handshake.
+            await caller.Stream.ShutdownAsync();
+            await caller.ReadToEndAsync();
         }
 
         var line = $"TLS {kind} handshake error: the other side hung up after the handshake";
@@ -81,6 +85,22 @@ public sealed class RefusedCertificateTests(TestCertificates certificates) : Sit
         await using var caller = await GatewayServer.StartAsync(Dialing(kind, PortOf(server), Tls), _log);
 
         await _log.WaitForErrorAsync("it distrusts this server's certificate");
+    }
+
+    /// <summary>A caller keeps its TLS sessions by host, and the ports of a process share theirs.</summary>
+    [Fact]
+    public async Task A_caller_with_a_session_from_a_port_that_wants_no_certificate_is_asked_for_its_own()
+    {
+        await using var lenient = await GatewayServer.StartAsync(Listening("leafnode", "west", Tls));
+        await using var strict = await GatewayServer.StartAsync(Listening("route", "west", Tls));
+        using (var first = await TlsClient.ConnectAsync(PortOf(lenient), certificates, "node"))
+        {
+            await first.Stream.ShutdownAsync();
+            await first.ReadToEndAsync();
+        }
+
+        using var second = await TlsClient.ConnectAsServerAsync(PortOf(strict), certificates, "node");
+        Assert.StartsWith("INFO ", second.Info, StringComparison.Ordinal);
     }
 
     private static int PortOf(GatewayServer server)

@@ -81,6 +81,8 @@ public sealed class TlsHandshake
             return handshake;
         }
 
+        // A session may come from another port, or from before a reload, and then holds no certificate. Its caller would be refused without being asked.
+        handshake.AllowTlsResume = false;
         handshake.ClientCertificateRequired = true;
         handshake.CertificateChainPolicy = MakePolicy();
         handshake.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
