@@ -153,18 +153,23 @@ internal sealed class ReplacementCheck(
 
     private async Task VouchAsync(string peer, SiloNumber member, IDictionary<ulong, ulong> doubts)
     {
-        var answers = await Task.WhenAll(
-            from doubt in doubts
-            let replica = findReplica(new GroupId(doubt.Key))
-            where replica is not null
-            select replica.QueryAsync(() => (replica.Group, Knows: replica.AppliedIndex >= doubt.Value && KnowsVoters(replica))));
+        // One after the other: Task.WhenAll would go on in the thread pool, which the simulation does not control.
+        var known = new List<GroupId>();
+        foreach (var (group, applied) in doubts)
+        {
+            if (findReplica(new GroupId(group)) is { } replica && await replica.QueryAsync(() => replica.AppliedIndex >= applied && KnowsVoters(replica)))
+            {
+                known.Add(replica.Group);
+            }
+        }
+
         await metadata.QueryAsync(machine =>
         {
-            var vouched = answers.Where(answer => answer.Knows && machine.Find(answer.Group) is { } placement
+            var vouched = known.Where(group => machine.Find(group) is { } placement
                 && placement.On(services.Peers.Current.Own) is not null && FindTooFew(placement, member) is null).ToList();
             if (vouched.Count > 0)
             {
-                send(peer, new Wire.Formation { Replaced = member.Value, Vouched = { vouched.Select(static answer => answer.Group.Value) } });
+                send(peer, new Wire.Formation { Replaced = member.Value, Vouched = { vouched.Select(static group => group.Value) } });
             }
 
             return vouched.Count;
