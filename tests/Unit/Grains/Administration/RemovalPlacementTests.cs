@@ -206,6 +206,8 @@ public sealed class RemovalPlacementTests
         await using var cluster = await MemoryCluster.StartAsync(
             3, tagsOf: name => name == "s2" ? ["ssd", "!jetstream"] : Volatile.Read(ref tagged).Contains(name) ? ["ssd"] : []);
         var (server, streams, stream) = (cluster.Named("s0"), cluster.StreamsAt("s0"), ClusterOperator.Settings("S", replicas: 2) with { Tags = ["ssd"] });
+        var excluded = cluster.Named("s2").Host.Life.Silo;
+        await MemoryCluster.InsistAsync(() => server.Host.Metadata.QueryAsync(machine => machine.IsExcluded(excluded)));
         await MemoryCluster.InsistAsync(async () => (await streams.CreateAsync(stream)).Stream is not null);
         var replicas = server.PlacementOf("S")!.Replicas;
 
