@@ -15,7 +15,7 @@ namespace Bayou.Worlds.Simulated;
 internal sealed class UnobservedWatch : IDisposable
 {
     private const string Kept = "A static field or a timer of the runtime refers to it, and hides its failed tasks.";
-    private const int MaxCollections = 3;
+    private const int MaxCollections = 30;
 
     /// <summary>A task that fails this shortly before its process ends may have a waiter that never got its turn.</summary>
     private static readonly TimeSpan LastMoment = TimeSpan.FromMilliseconds(100);
@@ -35,28 +35,30 @@ internal sealed class UnobservedWatch : IDisposable
     /// <summary>Collects the world, to which the caller must have no reference left, and returns what it has lost.</summary>
     public List<Finding> Collect()
     {
-        FixedRuntime.Pool.Clear();
         KestrelAbortTimer.RemoveAll();
 
-        // A part of the world that an earlier collection has found keeps all of it until its finalizer has run, which on a busy machine is late.
+        // A part of the world that an earlier collection has found keeps all of it until its finalizer has run, which on a busy machine is late. So do the
+        // work that such a finalizer queues, and the exception that it reports.
+        var losses = new List<Loss>();
         for (var round = 0; round == 0 || (round < MaxCollections && _loop.IsAlive); round++)
         {
+            FixedRuntime.Pool.Clear();
             GC.Collect();
             GC.WaitForPendingFinalizers();
+            TakeReported(losses);
         }
 
         return
         [
             .. _loop.IsAlive ? [new Finding("world: is kept after its end", Kept)] : (Finding[])[],
-            .. from lost in _unobserved
-               let origin = _origins.TryGetValue(lost, out var found) ? found : null
-               where origin is null || origin.EndedAt - origin.ThrownAt > LastMoment
-               orderby origin?.ThrownAt, lost.Message
-               group (lost, origin) by lost.GetType().Name into kind
+            .. from lost in losses
+               where lost.Origin is null || lost.Origin.EndedAt - lost.Origin.ThrownAt > LastMoment
+               orderby lost.Origin?.ThrownAt, lost.Message
+               group lost by lost.Kind into kind
                let first = kind.First()
-               select new Finding($"process: leaves {kind.Key} in a task that nothing awaits", $"{first.origin?.Process}: {first.lost}")
+               select new Finding($"process: leaves {kind.Key} in a task that nothing awaits", $"{first.Origin?.Process}: {first.Text}")
                {
-                   FoundAt = first.origin?.ThrownAt ?? TimeSpan.Zero,
+                   FoundAt = first.Origin?.ThrownAt ?? TimeSpan.Zero,
                    Count = kind.Count(),
                },
         ];
@@ -66,6 +68,16 @@ internal sealed class UnobservedWatch : IDisposable
     {
         AppDomain.CurrentDomain.FirstChanceException -= OnThrown;
         TaskScheduler.UnobservedTaskException -= OnUnobserved;
+    }
+
+    /// <summary>A method of its own, so that no variable holds an exception when it returns.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void TakeReported(List<Loss> losses)
+    {
+        while (_unobserved.TryDequeue(out var lost))
+        {
+            losses.Add(new Loss(lost.GetType().Name, lost.Message, lost.ToString(), _origins.TryGetValue(lost, out var origin) ? origin : null));
+        }
     }
 
     private void OnThrown(object? sender, FirstChanceExceptionEventArgs thrown)
@@ -85,6 +97,9 @@ internal sealed class UnobservedWatch : IDisposable
             _unobserved.Enqueue(lost);
         }
     }
+
+    /// <summary>An exception without its references into the world.</summary>
+    private sealed record Loss(string Kind, string Message, string Text, Origin? Origin);
 
     /// <summary>Where and when an exception was last thrown, and when that process ended.</summary>
     private sealed record Origin(string Process, TimeSpan ThrownAt)
