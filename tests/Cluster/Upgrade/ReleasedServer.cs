@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Bayou.TestKit;
 using Xunit;
 
@@ -13,6 +14,9 @@ public static class ReleasedServer
 
     private static readonly TimeSpan BuildBudget = TimeSpan.FromMinutes(10);
 
+    /// <summary>Tests that run side by side may need the same release.</summary>
+    private static readonly ConcurrentDictionary<string, Lazy<Task>> Builds = new(StringComparer.Ordinal);
+
     /// <summary>Executable of the released server. Skips the test where the history does not go back so far, as in a shallow clone.</summary>
     public static async Task<string> GetProgramAsync(string commit = First)
     {
@@ -24,7 +28,7 @@ public static class ReleasedServer
         var kept = Path.Combine(root, "artifacts", "released", commit);
         if (!Directory.Exists(kept))
         {
-            await BuildAsync(root, commit, kept);
+            await Builds.GetOrAdd(commit, new Lazy<Task>(() => BuildAsync(root, commit, kept))).Value;
         }
 
         return Path.Combine(kept, "bayou");
