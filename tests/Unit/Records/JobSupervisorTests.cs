@@ -35,8 +35,9 @@ public sealed class JobSupervisorTests : IAsyncDisposable
         await WantAsync(same);
         Assert.False(same.HasBegun);
 
+        // The first job may still be closing.
         await WantAsync(later);
-        Assert.True(later.HasBegun);
+        await UntilAsync(() => later.HasBegun);
     }
 
     [Fact]
