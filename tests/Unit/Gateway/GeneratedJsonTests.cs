@@ -64,7 +64,7 @@ public sealed class GeneratedJsonTests
         static type => Assert.NotNull(JwtJson.Default.GetTypeInfo(typeof(Jwt<>).MakeGenericType(type))));
 
     [Fact]
-    public void Claims_KeepTheirDefaults()
+    public void ClaimsAndBodies_KeepTheirDefaults()
     {
         var claims = typeof(JwtJson).GetProperties().SelectMany(static property => property.PropertyType.GenericTypeArguments)
             .Where(static type => type.Namespace == typeof(JwtJson).Namespace && type.GetConstructor([]) is not null)
@@ -77,6 +77,11 @@ public sealed class GeneratedJsonTests
             AssertDefaults(JsonSerializer.Deserialize("{}", format)!);
             AssertDefaults(nulls.Deserialize(format)!);
         });
+
+        // A property that a request lacks is null, false or 0, as in earlier releases.
+        Assert.All(
+            Operations.All.Where(static operation => operation.Kind == OperationKind.Action),
+            static operation => AssertDefaults(RuntimeHelpers.GetUninitializedObject(operation.RequestType)));
 
         static void AssertDefaults(object read) => Assert.All(read.GetType().GetProperties().Where(static property => property.CanWrite), property =>
             Assert.Equal(property.GetValue(Activator.CreateInstance(read.GetType()))?.ToString(), property.GetValue(read)?.ToString()));
