@@ -29,9 +29,6 @@ internal sealed partial class Counters(StreamTail stream)
 
     private readonly Dictionary<string, Total> _totals = new(StringComparer.Ordinal);
 
-    /// <summary>Whether the last <see cref="Add"/> or <see cref="CanAdd"/> has failed only because a total cannot be read now.</summary>
-    public bool IsUnreadable { get; private set; }
-
     private RecordEncryption Encryption => stream.Messages.Encryption;
 
     private RecordBatchBuilder Builder => field ??= new(Encryption, isKept: false);
@@ -50,9 +47,9 @@ internal sealed partial class Counters(StreamTail stream)
     }
 
     /// <summary>Whether <see cref="Add"/> will take every message of a client's batch, one after the other.</summary>
+    /// <exception cref="UnreadableException">A total cannot be read now, but may be later.</exception>
     public bool CanAdd(in RecordBatch batch)
     {
-        IsUnreadable = false;
         var totals = new Dictionary<string, BigInteger>(StringComparer.Ordinal);
         foreach (var message in batch)
         {
@@ -74,10 +71,10 @@ internal sealed partial class Counters(StreamTail stream)
     /// Adds an increment, and makes the message that is stored for it under <paramref name="sequence"/>. Returns the new total; null if it cannot be added.
     /// A message from a source holds that stream's total, and counts by the difference to the last one from there.
     /// </summary>
+    /// <exception cref="UnreadableException">The total cannot be read now, but may be later.</exception>
     public string? Add(scoped in Record message, ulong sequence, bool isSourced, out Record stored)
     {
         stored = default;
-        IsUnreadable = false;
         var subject = stream.SubjectOf(message);
         var own = Encryption.OpenHeaders(message.Headers);
         if (IncrementOf(own) is not { } increment || Find(subject) is not var (_, value, sources)
@@ -146,7 +143,7 @@ internal sealed partial class Counters(StreamTail stream)
         return true;
     }
 
-    /// <summary>The total of a subject; null if its newest message holds none, or cannot be read.</summary>
+    /// <summary>The total of a subject; null if its newest message holds none, or is damaged for good.</summary>
     private Total? Find(ReadOnlySpan<byte> subject)
     {
         if (!stream.Subjects.TryFindNewest(subject, out var newest, out _))
@@ -166,10 +163,9 @@ internal sealed partial class Counters(StreamTail stream)
                 ? _totals[key] = new Total(newest, value, HeaderBlock.FindText(Encryption.OpenHeaders(message.Headers), "Nats-Counter-Sources"u8))
                 : null;
         }
-        catch (UnreadableException)
+        catch (StorageCorruptException) when (stream.Settings.Replicas <= 1)
         {
-            // The reader has reported the damage, and increments are refused until it is repaired.
-            IsUnreadable = true;
+            // The reader has reported the damage. No other replica can mend it, so a source would wait with all its subjects for ever.
             return null;
         }
     }

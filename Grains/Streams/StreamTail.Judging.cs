@@ -33,9 +33,9 @@ internal sealed partial class StreamTail
     private PublishVerdict? JudgeWhole(in RecordBatch batch, ulong last, ulong count, ulong size, long now)
     {
         var (ids, written) = (new HashSet<Hash128>(), new SubjectIndex());
-        if (Settings.IsCounter && !_counters!.CanAdd(batch))
+        if (Settings.IsCounter && JudgeIncrements(batch) is { } refusal)
         {
-            return RefuseIncrement(place: 0);
+            return refusal;
         }
 
         foreach (var record in batch)
@@ -227,7 +227,17 @@ internal sealed partial class StreamTail
     /// <summary>A refusal that may pass, so that a source waits and a client can try again.</summary>
     private static PublishVerdict Unreadable(int place) => new(place, PublishRefusal.Other, Detail: "the message that it depends on cannot be read now");
 
-    private PublishVerdict RefuseIncrement(int place) => _counters!.IsUnreadable ? Unreadable(place) : new(place, PublishRefusal.CounterBroken);
+    private PublishVerdict? JudgeIncrements(in RecordBatch batch)
+    {
+        try
+        {
+            return _counters!.CanAdd(batch) ? null : new(0, PublishRefusal.CounterBroken);
+        }
+        catch (UnreadableException)
+        {
+            return Unreadable(place: 0);
+        }
+    }
 
     /// <summary>Refuses the end of a schedule if its subject has messages, and the newest one is no schedule.</summary>
     private PublishVerdict? JudgeEnd(ReadOnlySpan<byte> subject, int place) => subject.IsEmpty || !_subjects.TryFindNewest(subject, out var newest, out _)

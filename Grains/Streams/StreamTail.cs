@@ -346,9 +346,20 @@ internal sealed partial class StreamTail
     /// <summary>Adds an increment to its counter, and the message with the new total to <paramref name="counted"/>.</summary>
     private PublishVerdict? Count(scoped in Record increment, ulong sequence, bool isSourced, int place, RecordBatchBuilder counted, out Record stored)
     {
-        if (_counters!.Add(increment, sequence, isSourced, out stored) is not { } total)
+        string? total;
+        try
         {
-            return RefuseIncrement(place);
+            total = _counters!.Add(increment, sequence, isSourced, out stored);
+        }
+        catch (Storage.UnreadableException)
+        {
+            stored = default;
+            return Unreadable(place);
+        }
+
+        if (total is null)
+        {
+            return new(place, PublishRefusal.CounterBroken);
         }
 
         counted.Add(NewRecord.Of(stored));
