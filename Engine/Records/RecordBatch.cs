@@ -193,9 +193,16 @@ public readonly struct RecordBatch
     /// </summary>
     public Memory<byte> Without(IReadOnlySet<int> places, ReadOnlySpan<byte> verdicts = default)
     {
-        var copy = new byte[Bytes.Length + (verdicts.IsEmpty ? 0 : verdicts.Length + VerdictFrameBytes)];
+        // The array has no room to spare: a replica keeps thousands of small entries, and counts only their own bytes.
+        var (place, length) = (0, HeaderBytes);
+        foreach (var record in this)
+        {
+            length += places.Contains(place++) ? 0 : record.Bytes.Length;
+        }
+
+        var copy = new byte[length + (verdicts.IsEmpty ? 0 : verdicts.Length + VerdictFrameBytes)];
         Bytes.Span[..HeaderBytes].CopyTo(copy);
-        var (place, count, length) = (0, 0u, HeaderBytes);
+        (place, length, var count) = (0, HeaderBytes, 0u);
         foreach (var record in this)
         {
             if (!places.Contains(place++))
@@ -218,7 +225,7 @@ public readonly struct RecordBatch
         BinaryPrimitives.WriteUInt32LittleEndian(copy.AsSpan(LengthOffset), (uint)length);
         BinaryPrimitives.WriteUInt32LittleEndian(copy.AsSpan(CountOffset), count);
         BinaryPrimitives.WriteUInt32LittleEndian(copy.AsSpan(HeaderCrcOffset), HeaderCrc(copy));
-        return copy.AsMemory(0, length);
+        return copy;
     }
 
     /// <summary>Copies a stamped batch with only the records between two of its sequences. Its verdicts, which count places, are left out.</summary>

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using Bayou.Raft;
 using Bayou.Records;
 
@@ -14,7 +15,7 @@ namespace Bayou.Replication.Peers;
 ///      snapshot: u64 index, u64 term, membership, u32 length, data
 /// </code>
 /// A membership is four lists, each a u16 count and its u64 ids, and a u8 that says whether a joint one is left automatically.
-/// Entries keep slices of the frame that brought them.
+/// Entries keep slices of the frame that brought them, unless they are a small part of it.
 /// </summary>
 internal static class RaftMessageCodec
 {
@@ -25,6 +26,12 @@ internal static class RaftMessageCodec
     private const byte SnapshotFlag = 4;
     private const byte DamagedFlag = 8;
     private const byte CommitNoticeFlag = 16;
+
+    /// <summary>
+    /// How many times their own size the entries of a message may keep in memory. A replica keeps thousands of small entries, and counts only their own bytes.
+    /// Those of a quiet group would each keep a frame that a busy group has filled.
+    /// </summary>
+    private const int MaxKeptFactor = 16;
 
     public static int Measure(in RaftMessage message)
     {
@@ -132,6 +139,11 @@ internal static class RaftMessageCodec
         if (count < 0 || count > rest.Length / EntryHeaderBytes)
         {
             throw Malformed();
+        }
+
+        if (MemoryMarshal.TryGetArray(rest, out var part) && rest.Length < part.Array!.Length / MaxKeptFactor)
+        {
+            rest = rest.ToArray();
         }
 
         var entries = new Entry[count];

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Bayou.Records;
 using CsCheck;
 using Xunit;
@@ -49,6 +50,10 @@ public sealed class RecordBatchTests
     {
         Assert.Equal(RecordBatchError.None, RecordBatch.TryRead(Sample.Build(samples, origin: 11, number: 22), out var whole));
         var bytes = whole.Without(places.ToHashSet());
+
+        // A replica counts the bytes of the entries that it keeps, and not those of their arrays.
+        Assert.True(MemoryMarshal.TryGetArray<byte>(bytes, out var part));
+        Assert.Equal(bytes.Length, part.Array!.Length);
         RecordBatchStamp.Apply(bytes, baseSequence: 5, timestamp: 1, term: 1, accountedBytes: 0, idSeconds: 120);
         Assert.Equal(RecordBatchError.None, RecordBatch.TryRead(bytes, out var rest));
         Assert.Equal(RecordBatchError.None, rest.Verify());

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Bayou.Raft;
 using Bayou.Records;
 using Bayou.Replication.Peers;
@@ -72,6 +73,28 @@ public sealed class FrameTests
         Assert.Equal(group, read.Value);
         Assert.False(reader.TryNext(out _, out _));
     });
+
+    /// <summary>A replica keeps entries up to a number of their own bytes, which for a quiet group are thousands, each from another frame.</summary>
+    [Fact]
+    public void EntryOfAQuietGroup_DoesNotKeepTheFrameOfABusyOne()
+    {
+        var frame = new FrameBuilder();
+        frame.Add(new GroupId(1), AppendOf(bytes: 100));
+        frame.Add(new GroupId(2), AppendOf(bytes: 200_000));
+        var bytes = frame.Complete(Header).ToArray();
+        var reader = new FrameReader(bytes);
+        var kept = new List<int>();
+        while (reader.TryNext(out _, out var content))
+        {
+            Assert.True(MemoryMarshal.TryGetArray(RaftMessageCodec.Read(content, out _).Entries.Span[0].Data, out var part));
+            kept.Add(part.Array!.Length);
+        }
+
+        Assert.InRange(kept[0], 100, 200);
+        Assert.Equal(bytes.Length, kept[1]);
+
+        static RaftMessage AppendOf(int bytes) => new() { Kind = MessageKind.Append, Entries = new Entry[] { new(1, 1, EntryKind.Normal, new byte[bytes]) } };
+    }
 
     [Fact]
     public void MessageCutAnywhere_IsRefused() => Messages.ForAll(static message =>
