@@ -465,7 +465,9 @@ internal sealed class ConsumerPlan : IDeliveryProgress
         if (wait is null)
         {
             // The message may not have been sent again since its last failed delivery. If every new leader counted a failure, it would be given up unsent.
-            Keep(sequence, new Sent { Deliveries = 1 + failed, DueAt = now + WaitAfter(1 + failed), IsCounted = failed > 0 });
+            // Under a limit the log would have a wait for such a delivery, and one count too many would take the last one beyond the limit.
+            var deliveries = _settings.MaxDeliveries > 0 ? Math.Max(1, failed) : 1 + failed;
+            Keep(sequence, new Sent { Deliveries = deliveries, DueAt = now + WaitAfter(1 + failed), IsCounted = failed > 0 });
             return;
         }
 

@@ -257,9 +257,25 @@ public sealed class ConsumerPlanTests
             var plan = new ConsumerPlan(Settings with { MaxDeliveries = 3 }, known, startAfter: 0, now: 0);
             plan.Take(new ConsumerAck(1, AckMeaning.Again, Deliveries: 1), now: 0);
             Assert.Empty(plan.Expire(10 * Second));
-            Assert.Equal((1U, leader == 1 ? 2U : 3U), (plan.Failed.CountOf(1), plan.DeliveriesOf(1)));
+            Assert.Equal((1U, 2U), (plan.Failed.CountOf(1), plan.DeliveriesOf(1)));
             failed = new Dictionary<ulong, uint> { [1] = plan.Failed.CountOf(1) };
         }
+    }
+
+    [Fact]
+    public void MessageThatWasDueAtAChangeOfLeader_IsCountedUpToTheLimit()
+    {
+        var known = new SubscriptionSnapshot(
+            "worker", QueueGroup: "", new ClientId(""), LastSent: 1, ReservedTo: 1, Pending: [new SequenceRange(1, 1)],
+            new Dictionary<ulong, uint> { [1] = 1 }, Members: []);
+        var (plan, counts) = (new ConsumerPlan(Settings with { MaxDeliveries = 3 }, known, startAfter: 0, now: 0), new List<uint>());
+        for (var now = 10 * Second; counts.Count < 5 && plan.Expire(now) is []; now += 10 * Second)
+        {
+            counts.Add(plan.DeliveriesOf(1));
+            plan.Send(1, now);
+        }
+
+        Assert.Equal([2U, 3U], counts);
     }
 
     [Fact]
