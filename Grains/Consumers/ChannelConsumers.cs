@@ -754,6 +754,7 @@ internal sealed partial class ChannelConsumers(
     {
         if (await NumberOfAsync(name) is { } number)
         {
+            await delivery.ReportAcksAsync();
             try
             {
                 await channel.ProposeAsync(new ChannelCommand { RemoveSubscription = new RemoveSubscription { Subscription = number } });

@@ -457,6 +457,17 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         return Task.FromResult(true);
     });
 
+    /// <summary>Completes when the acks that remove messages are in the log. Without them, the jobs of a deleted consumer would be done again.</summary>
+    public Task ReportAcksAsync() => Executor.RunAsync(async () =>
+    {
+        if (IsOfWorkQueue && !IsStopped && Progress is not null)
+        {
+            await RequireReportAsync();
+        }
+
+        return true;
+    });
+
     /// <summary>Delivers nothing more; waiting receivers are told why.</summary>
     public void Stop(ReceiverNotice reason) => Executor.Post(() =>
     {
