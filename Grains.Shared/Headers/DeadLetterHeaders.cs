@@ -36,6 +36,9 @@ public sealed record DeadLetterHeaders(string Stream, string Consumer, ulong Seq
     /// <summary>Whether a message id is that of a letter, or of a copy that is sent again.</summary>
     public static bool IsReserved(ReadOnlySpan<byte> id) => id.EndsWith(ReservedEnd);
 
+    /// <summary>Whether a message is a letter as its consumer stores it. Copies of it in other streams lack the reserved id.</summary>
+    public static bool IsLetter(in Record message) => IsReserved(message.MessageId) && !SaysResent(message);
+
     /// <summary>Reads the headers of a message; null if it is no dead letter.</summary>
     public static DeadLetterHeaders? Read(ReadOnlySpan<byte> headers) =>
         HeaderBlock.FindText(headers, "Nats-Dead-Letter-Stream"u8) is { } stream && HeaderBlock.FindText(headers, "Nats-Dead-Letter-Consumer"u8) is { } consumer

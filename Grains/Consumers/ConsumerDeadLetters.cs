@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels.Log;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -351,7 +352,7 @@ internal sealed class LetterOutcome
     {
         if (result.Error is { } error)
         {
-            Refuse(sequences[0], result.Retry == PublishRetry.Elsewhere ? null : error);
+            Refuse(sequences[0], result.Retry == PublishRetry.Elsewhere ? null : error == Refusals.LeadershipLost ? "it has no leader" : error);
             return;
         }
 

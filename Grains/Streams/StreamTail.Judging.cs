@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
+using Bayou.Grains.Shared.Limits;
 using Bayou.Records;
 using Bayou.Records.Encryption;
 using Bayou.Storage;
@@ -94,6 +95,12 @@ internal sealed partial class StreamTail
         if (last >= MaxSequence)
         {
             return new(place, PublishRefusal.TooManyMessages);
+        }
+
+        // The giver has checked that too, but the settings may have changed since.
+        if (DeadLetterHeaders.IsLetter(record) && LetterStreams.FindObstacle(Settings) is { } obstacle)
+        {
+            return new(place, PublishRefusal.Other, Detail: obstacle);
         }
 
         if (SourceHeader.TryRead(record.Headers, out var source, out var sequence))

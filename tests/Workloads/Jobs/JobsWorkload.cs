@@ -146,11 +146,12 @@ public sealed class JobsWorkload(World world) : Workload(world)
     {
         var changes = new QueueChanges(this, _queue, _box, _owner);
         List<Func<Crew, Random, Task>> all = [changes.PauseAsync, changes.ResetAsync, changes.RemoveAsync, changes.UpdateAsync, SplitAsync];
-        all.AddRange((_, random) => StepDownAsync(changes, random), (_, random) => SendAwayAsync(random), _operator.PublishAgainAsync);
+        all.AddRange((_, random) => BesideLettersAsync(changes.StepDownAsync, random), (_, random) => SendAwayAsync(random));
+        all.Add(_operator.PublishAgainAsync);
         if (!_box.IsMissing && !_isFlooded)
         {
             all.AddRange(ResendAsync, ResendAsync, _operator.DropAsync, (_, random) => changes.LimitBoxAsync(random));
-            all.AddRange(RestoreBoxAsync, RestoreBoxAsync);
+            all.AddRange(RestoreBoxAsync, RestoreBoxAsync, (_, random) => BesideLettersAsync(changes.MistypeBoxAsync, random));
         }
 
         // A world has only some kinds, since most of them weaken what can be said of the others.
@@ -162,13 +163,13 @@ public sealed class JobsWorkload(World world) : Workload(world)
         }
     }
 
-    /// <summary>Changes a leader while letters are on their way, so that the next one tries them again.</summary>
-    private async Task StepDownAsync(QueueChanges changes, Random random)
+    /// <summary>Makes a change while letters are on their way: a next leader tries them again, and their stream may no longer take them.</summary>
+    private async Task BesideLettersAsync(Func<Random, Task> change, Random random)
     {
         await GatherAsync(random);
         _workers.Hurry();
         await World.WaitAsync(random.Seconds(0.001, 0.05).TotalSeconds);
-        await changes.StepDownAsync(random);
+        await change(random);
     }
 
     private Task RestoreBoxAsync(Crew crew, Random random) => _operator.RestoreBoxAsync(random, () => GatherAsync(random), _workers.Hurry);

@@ -26,6 +26,17 @@ internal sealed class QueueChanges(Workload workload, JobQueue queue, LetterBox 
         return AskAsync($"STREAM.UPDATE.{box.Name}", isLifted ? box.Unlimited() : WithoutLoss(random), () => box.WasLimited |= !isLifted);
     }
 
+    /// <summary>Gives the stream for letters interest retention, under which it would drop them, and takes that back.</summary>
+    public async Task MistypeBoxAsync(Random random)
+    {
+        var (request, time) = ($"STREAM.UPDATE.{box.Name}", random.Seconds(0.01, 2));
+        if (await AskAsync(request, box.Unlimited().Merge(new JsonObject { ["retention"] = "interest" })) is not null)
+        {
+            await World.WaitAsync(time.TotalSeconds);
+            await client.InsistAsync(request, box.Unlimited());
+        }
+    }
+
     /// <summary>Deletes a job, by preference one that holds up others, or purges its subject.</summary>
     public Task RemoveAsync(Crew crew, Random random)
     {

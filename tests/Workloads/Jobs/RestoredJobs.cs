@@ -30,6 +30,7 @@ internal sealed class RestoredJobs(Workload workload, JobQueue queue, LetterBox 
             && !(mayLackBox && queue.TeamOf(crew).Exists(one => one.MayHaveGivenUp(job, backup.EndedAt)))).ToList()));
         if (letters.Info.IsSuccess)
         {
+            letters.Info["config"]!["retention"] = "limits";
             await letters.LiftLimitsAsync(backup.Copy);
         }
 

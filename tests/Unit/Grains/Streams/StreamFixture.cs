@@ -160,6 +160,14 @@ internal sealed class StreamFixture : IDisposable
         return VerdictCodec.Decode(Append(builder.Build(producerId: 0, batchNumber: 0), now: Second).Verdicts.Span) ?? [];
     }
 
+    /// <summary>Brings a message as a consumer does with a letter, or with the copy of one; returns its refusal, if any.</summary>
+    public PublishVerdict[] BringReserved(string subject, byte[] headers)
+    {
+        var builder = new RecordBatchBuilder(RecordEncryption.None);
+        builder.Add(NewRecord.Of(Encoding.UTF8.GetBytes(subject), [], DeadLetterHeaders.Reserve($"{++_index}"), headers, []));
+        return VerdictCodec.Decode(Append(builder.Build(producerId: 0, batchNumber: 0), Second).Verdicts.Span) ?? [];
+    }
+
     /// <summary>Publishes one batch of a device's run, and returns it as it is in the log.</summary>
     public RecordBatch PublishInRun(long run, params string[] subjects)
     {

@@ -3,6 +3,7 @@ using Bayou.Gateway.Channels;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using Bayou.Grains.Streams;
 using Bayou.Records;
 using Bayou.Storage.Subjects;
@@ -25,6 +26,18 @@ public sealed class StreamTailTests : IDisposable
         Assert.Empty(_stream.Publish(["orders.a", "orders.b", "orders.a", "orders.a", "orders.a"]));
         Assert.Equal([2, 4, 5], _stream.Messages);
         Assert.Equal(3, _stream.Machine.MessageCount);
+    }
+
+    /// <summary>The consumer may know older settings, and lets its job go when the letter has a sequence.</summary>
+    [Fact]
+    public void StreamOfInterest_RefusesALetter_AndTakesOneThatIsSentAgain()
+    {
+        var letter = new DeadLetterHeaders("JOBS", "worker", Sequence: 1, Timestamp: 1, Deliveries: 1, IsTerminated: true, Detail: null).AddTo([], "id");
+        Assert.Empty(_stream.BringReserved("jobs.a", letter));
+
+        _stream.Lead(Settings with { Retention = StreamRetention.Interest });
+        Assert.Contains("interest retention", Assert.Single(_stream.BringReserved("jobs.a", letter)).Detail, StringComparison.Ordinal);
+        Assert.Empty(_stream.BringReserved("orders.a", DeadLetterHeaders.Remove(letter, "id")));
     }
 
     [Fact]
