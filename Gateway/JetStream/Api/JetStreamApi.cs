@@ -92,7 +92,7 @@ internal sealed partial class JetStreamApi
         _snapshots = new StreamSnapshots(Streams, Consumers, grains, stored, Replies, Advisories, time);
         _restores = new StreamRestores(Streams, grains, stored, Replies, Advisories, time, logger)
         {
-            CheckLetters = letters.FindObstacleAsync,
+            CheckLetters = (name, rights) => letters.FindObstacleAsync(name, rights, subjects: [ChannelPattern.All]),
             Domain = _domain,
         };
         if (catalog.SuperCluster is { } cluster)

@@ -185,8 +185,7 @@ internal sealed class ConsumerRequests(
         ConsumerConfig requested, ConsumerConfig completed, ConsumerConfig? current, string stream, WriteRights? rights)
     {
         var mistake = ConsumerMetadataRules.FindMistake(requested, completed, current, stream);
-        if (mistake is null && ConsumerMetadataRules.IsNew(ConsumerMetadata.DeadLetters, requested, current)
-            && ConsumerMetadata.DeadLettersOf(requested) is { Length: > 0 } name && await letters.FindObstacleAsync(name, rights) is { } obstacle)
+        if (mistake is null && await letters.CheckAsync(requested, completed, current, rights) is { } obstacle)
         {
             mistake = $"metadata key \"{ConsumerMetadata.DeadLetters}\" {obstacle}";
         }

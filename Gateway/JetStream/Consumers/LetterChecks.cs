@@ -1,5 +1,7 @@
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.JetStream.Rules;
 using Bayou.Gateway.JetStream.Streams;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Limits;
 using Microsoft.Extensions.Logging;
@@ -12,7 +14,8 @@ internal sealed partial class LetterChecks(StreamRequests streams, ILogger logge
     /// <summary>Why a request may not name a stream for letters; null if it may.</summary>
     /// <param name="name">The stream.</param>
     /// <param name="rights">The rights of the request's sender; null for all.</param>
-    public async Task<string?> FindObstacleAsync(string name, WriteRights? rights)
+    /// <param name="subjects">Patterns for the subjects that the letters may have.</param>
+    public async Task<string?> FindObstacleAsync(string name, WriteRights? rights, string[] subjects)
     {
         // Another account must not even learn which streams there are.
         if (rights is { IsOfOtherAccount: true })
@@ -27,7 +30,29 @@ internal sealed partial class LetterChecks(StreamRequests streams, ILogger logge
 
         return LetterStreams.FindObstacle(stream) is { } reason ? $"names the stream {name}, which takes no letters: {reason}"
             : rights?.MayPublishToAny(stream.Subjects) == false ? $"names the stream {name}, to which this user may not publish"
-            : null;
+            : FindDeniedSubject(stream, rights, subjects);
+    }
+
+    /// <summary>Why a valid configuration may not have its stream for letters; null if it may. The stored one is null for a new consumer.</summary>
+    public async Task<string?> CheckAsync(ConsumerConfig requested, ConsumerConfig completed, ConsumerConfig? current, WriteRights? rights)
+    {
+        if (ConsumerMetadata.DeadLettersOf(completed) is not { Length: > 0 } name)
+        {
+            return null;
+        }
+
+        var isNamed = ConsumerMetadataRules.IsNew(ConsumerMetadata.DeadLetters, requested, current);
+        var subjects = TargetChecks.FindNewSubjects(completed, current, isNamed);
+        if (isNamed)
+        {
+            return await FindObstacleAsync(name, rights, subjects);
+        }
+
+        // A stream that this user could not have named is the choice of the operator.
+        return rights is not null && current is not null && subjects is not [] && await streams.FindAsync(name) is { } stream
+            && rights.MayPublishToAny(stream.Subjects)
+                ? FindDeniedSubject(stream, rights, subjects)
+                : null;
     }
 
     /// <summary>
@@ -38,7 +63,8 @@ internal sealed partial class LetterChecks(StreamRequests streams, ILogger logge
     {
         // The operator has chosen the stream, so the permissions of a user do not matter.
         if (!IsChangedByPolicy(requested, completed, current)
-            || await FindObstacleAsync(ConsumerMetadata.DeadLettersOf(completed), rights is { IsOfOtherAccount: true } ? rights : null) is not { } obstacle)
+            || await FindObstacleAsync(ConsumerMetadata.DeadLettersOf(completed), rights is { IsOfOtherAccount: true } ? rights : null, subjects: [])
+                is not { } obstacle)
         {
             return completed;
         }
@@ -64,7 +90,8 @@ internal sealed partial class LetterChecks(StreamRequests streams, ILogger logge
             return name == ConsumerMetadata.DeadLettersOf(filled) ? LetterChoice.Policy : LetterChoice.Unchecked;
         }
 
-        return await FindObstacleAsync(name, rights) is null ? LetterChoice.Client : LetterChoice.Unchecked;
+        var subjects = TargetChecks.FindNewSubjects(stored, current: null, isNewTarget: true);
+        return await FindObstacleAsync(name, rights, subjects) is null ? LetterChoice.Client : LetterChoice.Unchecked;
     }
 
     /// <summary>Whether the policy, and not the request, gives a consumer another stream for letters.</summary>
@@ -90,6 +117,12 @@ internal sealed partial class LetterChecks(StreamRequests streams, ILogger logge
 
         return completed with { Metadata = metadata };
     }
+
+    private static string? FindDeniedSubject(StreamSettings stream, WriteRights? rights, string[] subjects) =>
+        rights is not null && TargetChecks.ReachesDenied(new PatternList(subjects), stream.Subjects, rights)
+            ? $"names the stream {ChannelKey.Parse(stream.Name).Name}, and letters could get subjects of it to which this user may not publish; "
+                + "name it for a new consumer with a filter that leaves those out"
+            : null;
 
     [LoggerMessage(3209, LogLevel.Warning, "Consumer {Consumer} in account {Account} does not get dead_letters from its policy, which {Obstacle}")]
     private partial void LogPolicyLeftOut(string? consumer, string account, string obstacle);

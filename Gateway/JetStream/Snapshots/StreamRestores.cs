@@ -264,7 +264,9 @@ internal sealed partial class StreamRestores(
                 return ApiErrors.StreamRestore($"for its dead letters, consumer {name} {reason}");
             }
 
-            if (TargetChecks.CheckConsumer(streams, consumer.Config, current: null, restore.Rights) is { } refusal)
+            // A backup may have messages pending that the filter leaves out.
+            var unfiltered = consumer.Config with { FilterSubject = null, FilterSubjects = null };
+            if (TargetChecks.CheckConsumer(streams, unfiltered, current: null, restore.Rights) is { } refusal)
             {
                 return ApiErrors.StreamRestore($"consumer {name}: {refusal}");
             }

@@ -24,12 +24,27 @@ internal static class TargetChecks
         }
 
         var isNew = subject != current?.DeliverSubject;
-        string[] filters = [.. FiltersOf(config).Except(isNew ? [] : FiltersOf(current!), StringComparer.Ordinal)];
-        return Check(streams, OfReader(rights), new Target("deliver subject", subject, isNew, filters));
+        return Check(streams, OfReader(rights), new Target("deliver subject", subject, isNew, FindNewSubjects(config, current, isNew)));
+    }
+
+    /// <summary>Patterns for the original subjects that a request lets a consumer bring to a target, beyond those that it brings there already.</summary>
+    public static string[] FindNewSubjects(ConsumerConfig config, ConsumerConfig? current, bool isNewTarget)
+    {
+        // A consumer that exists may have messages pending from any earlier filter.
+        return current is null ? [.. FiltersOf(config)]
+            : isNewTarget ? [ChannelPattern.All]
+            : [.. FiltersOf(config).Except(FiltersOf(current), StringComparer.Ordinal)];
 
         static IReadOnlyList<string> FiltersOf(ConsumerConfig consumer) =>
             consumer.Filters is [] or [""] ? [ChannelPattern.All] : consumer.Filters;
     }
+
+    /// <summary>
+    /// Whether messages with these original subjects could be stored under a subject of a stream to which the user may not publish. A stream stores a delivery
+    /// or a letter under the subject that it had before, which could be that of another user's key.
+    /// </summary>
+    public static bool ReachesDenied(PatternList originals, IEnumerable<string> streamSubjects, WriteRights rights) => streamSubjects.Any(
+        subject => !rights.MayPublishTo(subject) && originals.FindOverlaps(subject).Any(filter => IsDenied(subject, filter, rights)));
 
     /// <summary>Checks a stream, with its defaults, against its stored configuration, which is null for a new one.</summary>
     public static string? CheckStream(StreamRequests streams, StreamConfig config, StreamConfig? current, WriteRights? rights)
@@ -85,22 +100,21 @@ internal static class TargetChecks
         var stored = new PatternList(target.StoredSubjects);
         foreach (var subjects in account.FindCapturing(target.Pattern, except: ownStream))
         {
-            if (target.IsNew && subjects.Any(subject => IsDenied(subject, target.Pattern)))
+            if (target.IsNew && subjects.Any(subject => IsDenied(subject, target.Pattern, rights)))
             {
                 return $"{target.Kind} '{target.Pattern}' leads into a stream to which this user may not publish";
             }
 
-            // A stream stores a delivery under the subject that it had before, which could be that of another user's key.
-            if (subjects.Any(subject => !rights.MayPublishTo(subject) && stored.FindOverlaps(subject).Any(filter => IsDenied(subject, filter))))
+            if (ReachesDenied(stored, subjects, rights))
             {
                 return $"{target.Kind} '{target.Pattern}' leads into a stream, and the filter lets subjects of it pass to which this user may not publish";
             }
         }
 
         return null;
-
-        bool IsDenied(string one, string other) => Wildcards.Intersect(one, other) is { } common && !rights.MayPublishTo(common);
     }
+
+    private static bool IsDenied(string one, string other, WriteRights rights) => Wildcards.Intersect(one, other) is { } common && !rights.MayPublishTo(common);
 
     /// <param name="Kind">The setting, as an error names it.</param>
     /// <param name="Pattern">Covers the subjects that the server sends to.</param>

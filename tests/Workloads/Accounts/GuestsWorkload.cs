@@ -14,6 +14,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
     private const string Open = "TRADE";
     private const string Guarded = "VAULT";
     private const string Box = "TRADE_LETTERS";
+    private const string Desk = "DESK";
     private const string Prefix = "HOST.API";
     private const int Entries = 5;
 
@@ -29,6 +30,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
     private Account _host = null!;
     private JetStreamClient _owner = null!;
     private Destination _stored = null!;
+    private int _deskVisits;
 
     public override double Share => 0.25;
 
@@ -49,7 +51,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
 
         sites.Share("stream", "to.guests.>");
         _guests.Add(new Guest("another account", sites.Importer.Owner, Prefix));
-        var allowed = ConsumerApi.Select(static subject => $"$JS.API.{subject}").Append("$JS.ACK.>");
+        var allowed = ConsumerApi.Select(static subject => $"$JS.API.{subject}").Append("$JS.ACK.>").Append($"{Desk}.open");
         _guests.Add(new Guest("a user who may not publish there", _host.AddUser("guest", new JsonObject { ["publish"] = allowed.ToJson() }), "$JS.API"));
     }
 
@@ -61,6 +63,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
         _guests.ForEach(guest => guest.Client = new JetStreamClient(Connect(_site, guest.Login, "guest"), guest.Prefix));
         await CreateAsync(_owner, Open, []);
         await CreateAsync(_owner, Box, []);
+        await CreateAsync(_owner, Desk, [], [$"{Desk}.open", $"{Desk}.closed"]);
         foreach (var account in World.Accounts)
         {
             await FillVaultAsync(account);
@@ -101,14 +104,15 @@ public sealed class GuestsWorkload(World world) : Workload(world)
         }
     }
 
-    private Task<ApiAnswer> CreateAsync(JetStreamClient owner, string stream, JsonObject more) => owner.CreateStreamAsync(more.Merge(new JsonObject
-    {
-        ["name"] = stream,
-        ["subjects"] = new JsonArray($"{stream}.>"),
-        ["num_replicas"] = _site.Replicas,
-        ["placement"] = _site.Placement,
-        ["duplicate_window"] = JetStreamClient.Nanoseconds(TimeSpan.FromHours(1)),
-    }));
+    private Task<ApiAnswer> CreateAsync(JetStreamClient owner, string stream, JsonObject more, JsonArray? subjects = null) =>
+        owner.CreateStreamAsync(more.Merge(new JsonObject
+        {
+            ["name"] = stream,
+            ["subjects"] = subjects ?? [$"{stream}.>"],
+            ["num_replicas"] = _site.Replicas,
+            ["placement"] = _site.Placement,
+            ["duplicate_window"] = JetStreamClient.Nanoseconds(TimeSpan.FromHours(1)),
+        }));
 
     /// <summary>Each account has a stream of this name, which is full, so that one more message pushes an entry out.</summary>
     private async Task FillVaultAsync(Account account)
@@ -165,7 +169,9 @@ public sealed class GuestsWorkload(World world) : Workload(world)
         while (await PauseAsync(2.5))
         {
             var (guest, random) = (Random.Pick(_guests), new Random(Random.Next()));
-            await (guest == _guests[0] || random.Chance(0.6) ? ConsumeAsync(guest, random) : TrespassAsync(guest, random));
+            await (guest.Login.Account == _host && guest != _guests[0] && random.Chance(0.3) ? AimAtDeskAsync(guest, random)
+                : guest == _guests[0] || random.Chance(0.6) ? ConsumeAsync(guest, random)
+                : TrespassAsync(guest, random));
         }
     }
 
@@ -205,6 +211,49 @@ public sealed class GuestsWorkload(World world) : Workload(world)
         }
 
         await World.WaitAsync(1);
+        await guest.Client.CallAsync($"CONSUMER.DELETE.{Open}.{name}");
+    }
+
+    /// <summary>
+    /// Letters and deliveries keep their subjects. So the user who may publish to one subject of the desk may have them stored there, unless the consumer has
+    /// a filter that lets the other subject pass, or may have such messages pending from an earlier filter.
+    /// </summary>
+    private async Task AimAtDeskAsync(Guest guest, Random random)
+    {
+        var (name, isByLetters, isAimed) = ($"desk{++_deskVisits}", random.Chance(0.5), false);
+        var changes = Enumerable.Range(0, 2).Select(_ => (IsWide: random.Chance(0.4), Aims: random.Chance(0.7))).ToList();
+        if (!Step($"{guest.Role} aims the {(isByLetters ? "letters" : "deliveries")} of {name} at {Desk}: {string.Join(", then ", changes)}"))
+        {
+            return;
+        }
+
+        foreach (var (place, (isWide, aims)) in changes.Index())
+        {
+            var config = new JsonObject
+            {
+                ["durable_name"] = name,
+                ["deliver_subject"] = aims && !isByLetters ? $"{Desk}.open" : $"to.guests.{name}",
+                ["filter_subject"] = isWide ? ">" : $"{Open}.none",
+                ["ack_policy"] = "explicit",
+                ["metadata"] = new JsonObject { ["bayou.dead_letters"] = aims && isByLetters ? Desk : "" },
+            };
+            var answer = await guest.Client.CallAsync($"CONSUMER.CREATE.{Open}.{name}", new JsonObject { ["stream_name"] = Open, ["config"] = config });
+            Ledger.Count($"guests: aims at the desk, {(answer.IsSuccess ? "taken" : "not taken")}");
+            var mayReachClosed = aims && (isWide || (place > 0 && !isAimed));
+            if (!answer.IsPassing && answer.IsSuccess == mayReachClosed)
+            {
+                var symptom = answer.IsSuccess ? "may store under a subject to which its user may not publish" : "is refused a stream that its user may fill";
+                Ledger.Report($"consumer: {symptom}", $"{config.ToJsonString()} gets {answer}");
+            }
+
+            if (!answer.IsSuccess)
+            {
+                break;
+            }
+
+            isAimed = aims;
+        }
+
         await guest.Client.CallAsync($"CONSUMER.DELETE.{Open}.{name}");
     }
 
