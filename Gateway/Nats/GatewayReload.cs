@@ -51,7 +51,7 @@ public sealed partial class GatewayReload : IAccountReload
 
     /// <summary>Builds the new settings without applying them; every step that can fail happens here.</summary>
     /// <inheritdoc cref="GatewaySettings.Of" path="/exception"/>
-    public GatewaySettings Prepare(GatewayOptions options) => _current.Now.Next(options, _time);
+    public GatewaySettings Prepare(GatewayOptions options) => _current.Prepare(options);
 
     /// <summary>Applies the settings, also to connected clients. Clients whose user no longer exists are disconnected.</summary>
     public void Apply(GatewaySettings settings)

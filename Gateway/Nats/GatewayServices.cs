@@ -49,7 +49,7 @@ public static class GatewayServices
         services.TryAddSingleton(provider => new ServerIdentity(
             options.ServerName,
             Moment.Now(provider.GetRequiredService<TimeProvider>()),
-            options.Callout is not null || options.Operator.IsUsed ? KeyPair.CreatePair(PrefixByte.Server) : null));
+            options.Callout is not null || options.Operator.IsUsed ? ServerIdentity.NewKey(PrefixByte.Server) : null));
         services.TryAddSingleton(new ConnectionRegistry(options.MaxClosedClients));
         services.TryAddSingleton(static provider => provider.GetRequiredService<ConnectionRegistry>().Refusals);
         services.TryAddSingleton<PasswordChecks>();

@@ -73,7 +73,7 @@ internal static class CommonServices
     /// <summary>Adds core NATS: listeners, accounts, routes, and the reload of their configuration.</summary>
     public static IServiceCollection AddNatsServer(this IServiceCollection services, ServerOptions options, ConfigSource source) => services
         .AddGateway(options.Gateway)
-        .AddSingleton<IFileSync, RealFileSync>()
+        .AddSingleton<AccountFiles, SyncedAccountFiles>()
         .AddSingleton(source)
         .AddSingleton<ConfigReloader>()
         .AddSingleton<IConfigurationReload>(static provider => provider.GetRequiredService<ConfigReloader>());

@@ -43,6 +43,9 @@ public sealed record GatewaySettings
     /// <summary>Accounts that operators have signed; null where there is no operator.</summary>
     internal OperatorAccounts? Accounts { get; private init; }
 
+    /// <summary>Where these accounts are kept; null if the resolver has no directory.</summary>
+    internal AccountDirectory? Directory { get; private init; }
+
     /// <summary>How many times the settings have been replaced.</summary>
     internal int Version { get; private init; }
 
@@ -82,17 +85,19 @@ public sealed record GatewaySettings
     /// <summary>Builds the settings from the options.</summary>
     /// <param name="options">The options.</param>
     /// <param name="time">Clock that decides which account imports have expired.</param>
+    /// <param name="files">The file system under the directory of accounts; null for one that syncs nothing.</param>
     /// <exception cref="InvalidDataException">A certificate or an account cannot be read; the message is for an operator.</exception>
-    public static GatewaySettings Of(GatewayOptions options, TimeProvider time) => Make(options, time, before: null);
+    public static GatewaySettings Of(GatewayOptions options, TimeProvider time, AccountFiles? files = null) => Make(options, time, files, before: null);
 
-    private static GatewaySettings Make(GatewayOptions options, TimeProvider time, OperatorAccounts? before)
+    private static GatewaySettings Make(GatewayOptions options, TimeProvider time, AccountFiles? files, OperatorAccounts? before)
     {
         if (!options.Operator.IsUsed)
         {
             return new GatewaySettings(options, new ClientAuthenticators(options));
         }
 
-        var accounts = OperatorAccounts.Load(options.Operator, time.GetUtcNow().ToUnixTimeSeconds(), before);
+        var directory = options.Operator.Directory is { } path ? new AccountDirectory(files ?? new AccountFiles(), path) : null;
+        var accounts = OperatorAccounts.Load(options.Operator, time.GetUtcNow().ToUnixTimeSeconds(), before, directory);
         if (accounts.Url is not null)
         {
             // The resolver reads these certificates later, when a reload can no longer be refused.
@@ -100,14 +105,14 @@ public sealed record GatewaySettings
         }
 
         options = accounts.ApplyTo(options);
-        return new GatewaySettings(options, new ClientAuthenticators(options, accounts), accounts);
+        return new GatewaySettings(options, new ClientAuthenticators(options, accounts), accounts) { Directory = directory };
     }
 
     /// <summary>Builds the next version of the settings from new options.</summary>
     /// <inheritdoc cref="Of" path="/param"/>
     /// <inheritdoc cref="Of" path="/exception"/>
-    internal GatewaySettings Next(GatewayOptions options, TimeProvider time) =>
-        (!options.Operator.IsUsed && HaveSameUsers(options, Options) ? new GatewaySettings(options, Authenticators) : Make(options, time, Accounts)) with
+    internal GatewaySettings Next(GatewayOptions options, TimeProvider time, AccountFiles? files = null) =>
+        (!options.Operator.IsUsed && HaveSameUsers(options, Options) ? new GatewaySettings(options, Authenticators) : Make(options, time, files, Accounts)) with
         {
             Version = Version + 1,
         };

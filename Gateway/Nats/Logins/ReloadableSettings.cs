@@ -1,17 +1,22 @@
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.Logins;
 
 /// <summary>Holds the current options together with the users and certificates that were loaded for them, so that a reload replaces all in one step.</summary>
-public sealed class ReloadableSettings(GatewayOptions options, TimeProvider time) : CurrentSettings
+public sealed class ReloadableSettings(GatewayOptions options, TimeProvider time, AccountFiles? files = null) : CurrentSettings
 {
-    private GatewaySettings _now = GatewaySettings.Of(options, time);
+    private GatewaySettings _now = GatewaySettings.Of(options, time, files);
 
     /// <inheritdoc/>
     public override GatewayOptions Options => Now.Options;
 
     /// <summary>The current settings.</summary>
     public GatewaySettings Now => Volatile.Read(ref _now);
+
+    /// <summary>Builds the settings that would follow the current ones.</summary>
+    /// <inheritdoc cref="GatewaySettings.Of" path="/exception"/>
+    internal GatewaySettings Prepare(GatewayOptions next) => Now.Next(next, time, files);
 
     /// <summary>
     /// Replaces the settings with a full fence: a thread that registers a connection afterwards and then reads the settings sees the new ones.

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using Bayou.Records;
 using NATS.NKeys;
 
@@ -69,6 +70,13 @@ public sealed class ServerIdentity
         return ToBase32(raw);
     }
 
+    /// <summary>A random key with its private half.</summary>
+    internal static KeyPair NewKey(PrefixByte kind)
+    {
+        using var secrets = new Secrets();
+        return KeyPair.CreatePair(kind, secrets);
+    }
+
     private static ushort Crc16(ReadOnlySpan<byte> bytes)
     {
         const int Polynomial = 0x1021;
@@ -97,4 +105,11 @@ public sealed class ServerIdentity
 
         return string.Create(CultureInfo.InvariantCulture, $"{text}");
     }
+
+#pragma warning disable RS0030 // The library takes its chance only in this form.
+    private sealed class Secrets : RandomNumberGenerator
+    {
+        public override void GetBytes(byte[] data) => Chance.FillSecret(data);
+    }
+#pragma warning restore RS0030
 }

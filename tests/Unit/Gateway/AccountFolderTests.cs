@@ -1,6 +1,5 @@
 using Bayou.Gateway.Logins.Operators;
 using Bayou.TestKit;
-using Microsoft.Win32.SafeHandles;
 using Xunit;
 
 namespace Bayou.Unit.Gateway;
@@ -12,18 +11,18 @@ public sealed class AccountFolderTests
     {
         using var directory = new TemporaryDirectory();
         var (accounts, sync) = (directory.File("accounts"), new SyncedFolders());
-        AccountDirectory.Write(accounts, [], sync);
+        Assert.Null(new AccountDirectory(sync, accounts).Write(accounts: []));
         Assert.Equal([$"create {accounts}", $"sync {accounts}"], sync.Calls);
     }
 
-    private sealed class SyncedFolders : IFileSync
+    private sealed class SyncedFolders : AccountFiles
     {
         public List<string> Calls { get; } = [];
 
-        public void CreateFolder(string path) => Calls.Add($"create {path}");
+        public override void CreateFolder(string path) => Calls.Add($"create {path}");
 
-        public void SyncFile(SafeFileHandle file, string path) => throw new NotSupportedException("No account is written.");
+        public override void SyncFile(string path) => throw new NotSupportedException("No account is written.");
 
-        public void SyncFolder(string path) => Calls.Add($"sync {path}");
+        public override void SyncFolder(string path) => Calls.Add($"sync {path}");
     }
 }

@@ -20,6 +20,7 @@ internal sealed class SimulatedMachine : IMachine
         (Stage, Name, Ip, Random) = (stage, name, address, Draws.For(stage.Seed, $"machine {name}"));
         Clock = new VirtualClock(stage.Loop, SimulatedStage.Start, rate: 1 + ((Random.NextDouble() - 0.5) / 5000));
         Disk = NewDisk();
+        AccountsDisk = new VirtualDisk(name, Draws.For(stage.Seed, $"accounts of {name}"));
 
         // Drawn for the world, since the servers of a cluster must cut their segments alike.
         Sizes = DrawSizes(Draws.For(stage.Seed, nameof(Sizes)), leastSegmentBytes);
@@ -34,6 +35,9 @@ internal sealed class SimulatedMachine : IMachine
     public VirtualClock Clock { get; }
 
     public VirtualDisk Disk { get; private set; }
+
+    /// <summary>Has the directory of an operator's accounts, which is no part of the store.</summary>
+    public VirtualDisk AccountsDisk { get; }
 
     /// <summary>Sizes of its store that no setting names. They are tiny, so that little data reach sealing, compaction and checkpoints.</summary>
     public StorageOptions Sizes { get; }
@@ -92,6 +96,7 @@ internal sealed class SimulatedMachine : IMachine
         Stage.Internet.Silence(Ip);
         Kill();
         Disk.LosePower();
+        AccountsDisk.LosePower();
         return Task.CompletedTask;
     }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Pages.Streaming;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.SystemServices.Monitoring;
@@ -182,6 +183,7 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         services.Replace(ServiceDescriptor.Singleton<IHostLifetime, EmbeddedLifetime>());
         services.Replace(ServiceDescriptor.Singleton<TimeProvider>(_time));
         services.Replace(ServiceDescriptor.Singleton(_network));
+        services.Replace(ServiceDescriptor.Singleton<AccountFiles>(new SimulatedAccountFiles(_machine.AccountsDisk.Mount())));
         services.AddSingleton<IReplicaScheduler>(this);
         services.Replace(ServiceDescriptor.Singleton<ILoggerProvider>(_ => new ServerLoggerProvider(options.Logging, _ => this, _time)));
         services.Replace(ServiceDescriptor.Singleton<IProcessUsage, FixedUsage>());

@@ -76,15 +76,16 @@ internal sealed class OperatorAccounts
     /// <param name="options">The operator configuration.</param>
     /// <param name="now">The time in seconds since 1970.</param>
     /// <param name="before">The accounts before a reload, of which the fetched ones are kept; null for none.</param>
+    /// <param name="directory">The directory that the options name; null for none.</param>
     /// <exception cref="InvalidDataException">An operator cannot be trusted, or the directory cannot be read; the message is for an operator.</exception>
-    public static OperatorAccounts Load(OperatorOptions options, long now, OperatorAccounts? before = null)
+    public static OperatorAccounts Load(OperatorOptions options, long now, OperatorAccounts? before = null, AccountDirectory? directory = null)
     {
         var operators = new TrustedOperators(options);
         var known = (before?.HasOperatorsOf(options) is true ? before.All : []).ToDictionary(static account => account.Text, StringComparer.Ordinal);
         var accounts = new Dictionary<string, SignedAccount>(StringComparer.Ordinal);
         var problems = new List<string>();
-        var files = AccountDirectory.Find(options.Directory).AsParallel().AsOrdered().Select(ReadFile);
-        var texts = options.Accounts.AsParallel().AsOrdered().Select(text => Read(SignedAccount.Preload, text));
+        var files = (directory?.FindAccounts() ?? []).ReadEach(ReadFile);
+        var texts = options.Accounts.ReadEach(text => Read(SignedAccount.Preload, text));
         foreach (var (source, account, problem) in files.Concat(texts))
         {
             if (problem is not null)
@@ -113,7 +114,7 @@ internal sealed class OperatorAccounts
         return new OperatorAccounts(options, operators, accounts.ToImmutableDictionary(StringComparer.Ordinal), problems, now);
 
         (string Source, SignedAccount? Account, string? Problem) ReadFile(string file) =>
-            AccountDirectory.Read(file, out var text) is { } problem ? (file, null, problem) : Read(file, text);
+            directory!.Read(file, out var text) is { } problem ? (file, null, problem) : Read(file, text);
 
         // On a reload, signatures are verified at once, because changes take effect immediately for connected clients.
         (string Source, SignedAccount? Account, string? Problem) Read(string source, string text)

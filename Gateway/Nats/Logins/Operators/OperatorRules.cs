@@ -53,7 +53,7 @@ public static class OperatorRules
             yield return "operator needs a resolver: MEMORY, URL(http://host/path/), or a block with type and dir";
         }
 
-        if (trusted.Accounts.AsParallel().Any(static text => JwtReader.Decode<AccountClaims>(text, out _) is not null))
+        if (trusted.Accounts.ReadEach(static text => JwtReader.Decode<AccountClaims>(text, out _)).Any(static mistake => mistake is not null))
         {
             yield return InvalidPreload;
         }
@@ -72,7 +72,7 @@ public static class OperatorRules
 
     /// <summary>Checks the signatures of the configured accounts. Startup defers this, since there may be thousands.</summary>
     public static IEnumerable<string> CheckSignatures(OperatorOptions options) =>
-        options.Accounts.AsParallel().Any(static text => JwtReader.Read<AccountClaims>(text, out _) == JwtSignature.Problem) ? [InvalidPreload] : [];
+        options.Accounts.ReadEach(static text => JwtReader.Read<AccountClaims>(text, out _)).Contains(JwtSignature.Problem) ? [InvalidPreload] : [];
 
     /// <summary>Clients without a JWT sign nothing. Whether a scoped user is a bearer shows only at its login, in the template of its signing key.</summary>
     private static string? CheckSentinel(string text) =>

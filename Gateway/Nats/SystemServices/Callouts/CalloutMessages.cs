@@ -12,7 +12,7 @@ namespace Bayou.Gateway.SystemServices.Callouts;
 internal sealed class CalloutMessages(
     AccountTable accounts, ServerIdentity identity, AdvertisedAddresses addresses, ReloadableSettings settings, TimeProvider time)
 {
-    private readonly Lazy<KeyPair> _curve = new(static () => KeyPair.CreatePair(PrefixByte.Curve));
+    private readonly Lazy<KeyPair> _curve = new(static () => ServerIdentity.NewKey(PrefixByte.Curve));
 
     /// <summary>Headers of a request; empty if the request is not encrypted.</summary>
     public byte[] HeadersOf(CalloutQuestion question) =>

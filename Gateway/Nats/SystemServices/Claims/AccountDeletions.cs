@@ -16,13 +16,13 @@ internal sealed class AccountDeletions
     /// <summary>Reads the deletions in a directory of accounts.</summary>
     /// <param name="directory">The directory; null for none.</param>
     /// <param name="problems">Gets a line for each file that is left out.</param>
-    public static AccountDeletions Load(string? directory, List<string> problems)
+    public static AccountDeletions Load(AccountDirectory? directory, List<string> problems)
     {
         var deletions = new AccountDeletions();
-        foreach (var file in AccountDirectory.FindDeletions(directory))
+        foreach (var file in directory?.FindDeletions() ?? [])
         {
             AccountDeletion? deletion = null;
-            if ((AccountDirectory.Read(file, out var text) ?? AccountDeletion.Read(text, out deletion)) is { } problem)
+            if ((directory!.Read(file, out var text) ?? AccountDeletion.Read(text, out deletion)) is { } problem)
             {
                 problems.Add($"the deletion in {file} is left out: {problem}");
             }

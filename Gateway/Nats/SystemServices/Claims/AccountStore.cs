@@ -5,8 +5,7 @@ using Bayou.Gateway.Settings;
 namespace Bayou.Gateway.SystemServices.Claims;
 
 /// <summary>Changes an operator's accounts while the server runs: in the live settings, and in the account directory if there is one. Any thread.</summary>
-/// <remarks>Every host of a server supplies the <see cref="IFileSync"/>. Only a gateway that a test starts by itself has none.</remarks>
-internal sealed class AccountStore(ReloadableSettings settings, IAccountReload reload, TimeProvider time, IFileSync? sync = null)
+internal sealed class AccountStore(ReloadableSettings settings, IAccountReload reload, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private AccountDeletions _deletions = new();
@@ -18,6 +17,8 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
 
     public OperatorOptions Options => Settings.Operator;
 
+    private AccountDirectory? Directory => settings.Now.Directory;
+
     private long Now => time.GetUtcNow().ToUnixTimeSeconds();
 
     /// <summary>Reads the deletions of earlier runs.</summary>
@@ -27,7 +28,7 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
         var problems = new List<string>();
         lock (_gate)
         {
-            _deletions = AccountDeletions.Load(Options.Directory, problems);
+            _deletions = AccountDeletions.Load(Directory, problems);
         }
 
         reload.Report(problems);
@@ -85,16 +86,9 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
             var taken = Options.MaxAccounts is { } limit && !Options.IsCache ? [.. TakeWithin(limit, accounts)] : accounts;
             if (taken.Count > 0)
             {
-                try
+                if (Directory?.Write(taken) is { } problem)
                 {
-                    if (Options.Directory is { } directory)
-                    {
-                        AccountDirectory.Write(directory, taken, sync);
-                    }
-                }
-                catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-                {
-                    return e.Message;
+                    return problem;
                 }
 
                 reload.Apply(known => known.With(taken, Now));
@@ -147,13 +141,9 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
     {
         lock (_gate)
         {
-            try
+            if (Directory!.Delete(names, isForGood) is { } problem)
             {
-                AccountDirectory.Delete(Options.Directory!, names, isForGood, sync);
-            }
-            catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-            {
-                return e.Message;
+                return problem;
             }
 
             reload.Apply(known => known.Without(names, Now));
@@ -176,20 +166,8 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
             return problem;
         }
 
-        try
-        {
-            _deletions.Note(deletion, noted);
-            if (!Options.IsCache)
-            {
-                AccountDirectory.Write(Options.Directory!, deletion, sync);
-            }
-
-            return null;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return e.Message;
-        }
+        _deletions.Note(deletion, noted);
+        return Options.IsCache ? null : Directory!.Write(deletion);
     }
 
     /// <summary>Selects the accounts that are already known, and as many new ones as the limit allows.</summary>

@@ -25,7 +25,7 @@ public sealed class AccountStoreTests
         Assert.Null(store.Add([Issue(firstIssued), Issue(secondIssued)]));
 
         Assert.Equal(2, Assert.Single(store.Accounts.All).Jwt.IssuedAt);
-        Assert.Equal(2, Assert.Single(OperatorAccounts.Load(options, now: 0).All).Jwt.IssuedAt);
+        Assert.Equal(2, Assert.Single(OperatorAccounts.Load(options, now: 0, directory: settings.Now.Directory).All).Jwt.IssuedAt);
 
         SignedAccount Issue(long issuedAt)
         {
