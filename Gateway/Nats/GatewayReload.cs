@@ -62,6 +62,7 @@ public sealed partial class GatewayReload : IAccountReload
             var isBehind = settings.Accounts is not null && settings.Version <= _current.Now.Version;
             Follow((isBehind ? Prepare(settings.Options) : settings) with { LoadTime = _time.GetUtcNow() });
             Report(_current.Now.Accounts?.Problems ?? []);
+            StorePreloads();
         }
     }
 
@@ -71,12 +72,28 @@ public sealed partial class GatewayReload : IAccountReload
         {
             var settings = _current.Now;
             var (before, accounts) = (settings.Accounts!, change(settings.Accounts!));
-            Follow(settings.With(accounts), isOfAccounts: true);
-            Report(accounts.Problems.Except(before.Problems));
+            if (accounts != before)
+            {
+                Follow(settings.With(accounts), isOfAccounts: true);
+                Report(accounts.Problems.Except(before.Problems));
+            }
         }
     }
 
     void IAccountReload.Report(IEnumerable<string> problems) => Report(problems);
+
+    void IAccountReload.StorePreloads() => StorePreloads();
+
+    private void StorePreloads()
+    {
+        lock (_gate)
+        {
+            if (_current.Now.Accounts?.Unstored.ToList() is [_, ..] accounts && _current.Now.Directory!.Write(accounts) is { } problem)
+            {
+                Report([$"the accounts of resolver_preload are not copied into the directory: {problem}"]);
+            }
+        }
+    }
 
     private void Report(IEnumerable<string> problems)
     {

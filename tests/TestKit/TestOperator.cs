@@ -23,13 +23,13 @@ public sealed class TestOperator : IDisposable
         $"operator: {Jwt}\nresolver: MEMORY\nresolver_preload: {{ {string.Join(", ", accounts.Select(static one => $"{one.Account.Public}: {one.Jwt}"))} }}\n";
 
     /// <summary>JWT of an account, by default its own one, without limits. <paramref name="more"/> adds claims.</summary>
-    public string SignAccount(object? more = null, TestUserKey? account = null, long expires = 0)
+    public string SignAccount(object? more = null, TestUserKey? account = null, long expires = 0, long issuedAt = 1)
     {
         object limits = new { subs = -1, data = -1, payload = -1, imports = -1, exports = -1, wildcards = true, conn = -1, leaf = -1 };
 
         // So nsc writes an empty list.
         object authorization = new { auth_users = (string[]?)null };
-        return Sign(Key, (account ?? Account).Public, Join(new { limits, authorization, type = "account", version = 2 }, more), expires);
+        return Sign(Key, (account ?? Account).Public, Join(new { limits, authorization, type = "account", version = 2 }, more), expires, issuedAt: issuedAt);
     }
 
     /// <summary>JWT of a user, by default signed by the account, without limits.</summary>

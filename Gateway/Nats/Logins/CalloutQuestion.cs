@@ -37,7 +37,4 @@ internal sealed record CalloutAnswer(CalloutQuestion Question, Jwt<UserClaims>? 
 {
     /// <summary>Key that signed the answer itself; null if the answer was encrypted, which already proves the service's identity.</summary>
     public string? Signer { get; init; }
-
-    /// <summary>Whether the client is in already, and the answer is only checked again.</summary>
-    public bool IsInUse { get; init; }
 }

@@ -191,7 +191,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
             return new(ProtocolError.Undecided, check);
         }
 
-        (_answer, _offered) = (question is null ? null : _offered! with { IsInUse = true }, null);
+        (_answer, _offered) = (question is null ? null : _offered, null);
         attempt = CheckProxy(authenticator, attempt);
         IsAccepted = attempt is not RefusedAttempt;
         if (attempt is RefusedAttempt refused)

@@ -62,10 +62,8 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
     /// <summary>Checks the user JWT in a service's answer like a client's own JWT. The callout client has already verified its signatures.</summary>
     public LoginAttempt Find(CalloutAnswer answer, Jwt<UserClaims> user, IPAddress? address, long now)
     {
-        // A cache forgets the service's account while that has no client here, which withdraws nothing.
         var name = AccountOf(user);
-        var asked = _accounts.Find(answer.Question.Account);
-        if ((asked is not null || !answer.IsInUse) && CheckService(asked, answer.Signer, name) is { } mistake)
+        if (CheckService(_accounts.Find(answer.Question.Account), answer.Signer, name) is { } mistake)
         {
             return new RefusedAttempt(mistake, ProtocolError.None) { Account = name };
         }

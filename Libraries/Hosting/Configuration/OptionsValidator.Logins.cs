@@ -121,6 +121,13 @@ internal sealed partial class OptionsValidator
                 Add("operator", problem);
             }
 
+            if (gateway.Operator is { Url: not null, Accounts.Count: > 0 })
+            {
+                report.AddWarning(
+                    report.LocationOf("resolver_preload"),
+                    "resolver_preload holds while the resolver's URL is down, and lets in users who were revoked since; nats-server refuses the two together");
+            }
+
             return;
         }
 

@@ -29,6 +29,14 @@ public sealed class OperatorConfigTests : IDisposable
 
     /// <summary>nats-server refuses such a file. Released versions of Bayou start with it.</summary>
     [Theory]
+    [InlineData("URL(http://accounts.test/)", true)]
+    [InlineData("MEMORY", false)]
+    public void PreloadsBesideAUrl_AreAWarning(string resolver, bool isWarned) => Assert.Equal(
+        isWarned,
+        LoadText(_operator.Configuration.Replace("resolver: MEMORY", $"resolver: {resolver}", StringComparison.Ordinal)).Warnings.Any(
+            static warning => warning.Contains("while the resolver's URL is down", StringComparison.Ordinal)));
+
+    [Theory]
     [InlineData("authorization { users: [ { user: a, password: b } ] }", true)]
     [InlineData("authorization { user: a, password: b }", true)]
     [InlineData("authorization { timeout: 2 }", false)]

@@ -6,8 +6,9 @@ namespace Bayou.Gateway.SystemServices.Claims;
 
 /// <summary>
 /// Finds the accounts to evict on a server that only caches those of its clients (<c>resolver { type: cache }</c>): accounts that have been unused for some
-/// time and, above the limit, the least recently used ones. Configured accounts and those with clients or with streams that store imports are in use. An
-/// exporter stays as long as its importers.
+/// time and, above the limit, the least recently used ones. Those with clients or with streams that store imports are in use, and an exporter stays as long
+/// as its importers. So does an account whose loss would bring rights back: a preloaded one, whose older JWT the next reload would take, and one with an auth
+/// callout, which may yet withdraw from the clients that it has admitted to others.
 /// </summary>
 internal sealed class AccountCache(AccountTable table, TimeProvider time)
 {
@@ -22,7 +23,7 @@ internal sealed class AccountCache(AccountTable table, TimeProvider time)
     public IReadOnlyList<string> FindUnused(OperatorAccounts accounts, GatewayOptions options)
     {
         var now = time.GetTimestamp();
-        foreach (var account in WithExporters(accounts, accounts.All.Where(IsUsed)))
+        foreach (var account in accounts.WithExporters(accounts.All.Where(IsUsed)))
         {
             _uses[account.Name] = (CountClients(account), now);
         }
@@ -35,32 +36,14 @@ internal sealed class AccountCache(AccountTable table, TimeProvider time)
             .Where((one, place) => place < excess || (idleTime > TimeSpan.Zero && one.Age >= idleTime)).Select(static one => one.Account).ToList();
 
         // An importer that stays would lack its import when its next client comes.
-        List<string> names = [.. unused.Except(WithExporters(accounts, accounts.All.Except(unused))).Select(static account => account.Name)];
+        List<string> names = [.. unused.Except(accounts.WithExporters(accounts.All.Except(unused))).Select(static account => account.Name)];
         names.ForEach(name => _uses.Remove(name));
         return names;
 
-        bool IsUsed(SignedAccount account) => account.IsConfigured || account.Name == options.SystemAccount
+        bool IsUsed(SignedAccount account) => accounts.IsPreloaded(account.Name) || account.Name == options.SystemAccount
+            || account.Claims.Authorization.AuthUsers.Count > 0
             || table.Find(account.Name) is { ClientCount: > 0 } or { LeafCount: > 0 } or { Router.CapturesImports: true }
             || !_uses.TryGetValue(account.Name, out var last) || last.ClientCount != CountClients(account);
-    }
-
-    /// <summary>Adds the accounts that these want to import from, directly or not. One that refuses an import now may allow it with its next push.</summary>
-    private static HashSet<SignedAccount> WithExporters(OperatorAccounts accounts, IEnumerable<SignedAccount> importers)
-    {
-        var found = importers.ToHashSet();
-        var ahead = new Stack<SignedAccount>(found);
-        while (ahead.TryPop(out var next))
-        {
-            foreach (var import in next.Imports)
-            {
-                if (accounts.Find(import.Claims.Account) is { } exporter && found.Add(exporter))
-                {
-                    ahead.Push(exporter);
-                }
-            }
-        }
-
-        return found;
     }
 
     private long CountClients(SignedAccount account) => table.Find(account.Name)?.TotalClientCount ?? 0;

@@ -5,7 +5,8 @@ using NATS.NKeys;
 namespace Bayou.Gateway.SystemServices.Claims;
 
 /// <summary>
-/// Fetches an account from elsewhere when it is needed and is unknown here or has expired. An account is asked for once a second at most, whatever the answer.
+/// Fetches an account from elsewhere when it is needed and is unknown here or has expired. After an answer, whatever it is, the account is not asked for during
+/// a second.
 /// </summary>
 /// <param name="lookup">The source of the accounts.</param>
 /// <param name="store">Receives the fetched accounts.</param>
@@ -59,35 +60,36 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
     private async Task ForgetAsync(string account, Task search)
     {
         // Errors are ignored here: the client that awaits the search sees them.
-        await Task.WhenAll(search, Task.Delay(Pause, time)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await search.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // Counted from the end: the login that has waited is judged again now, and would otherwise begin the next search, for ever.
+        await Task.Delay(Pause, time);
         lock (_gate)
         {
             _fetches.Remove(account);
         }
     }
 
+    /// <summary>Asks for each exporter once, and for all at a time: one that exists nowhere can take the whole timeout, and a login has little more.</summary>
     private async Task FetchAllAsync(string account, bool isRepeated)
     {
-        var found = new Dictionary<string, SignedAccount>(StringComparer.Ordinal);
-        var wanted = new Queue<string>([account]);
-        while (wanted.TryDequeue(out var next))
+        var level = isRepeated ? LogLevel.Debug : LogLevel.Warning;
+        var (found, asked) = (new List<SignedAccount>(), new HashSet<string>([account], StringComparer.Ordinal));
+        for (List<Task<SignedAccount?>> open = [TryFetchAsync(account, level)]; open.Count > 0;)
         {
-            if (found.ContainsKey(next) || (next != account && store.Accounts.Find(next) is not null)
-                || await TryFetchAsync(next, isRepeated ? LogLevel.Debug : LogLevel.Warning) is not { } added)
+            var answer = await Task.WhenAny(open);
+            open.Remove(answer);
+            if (await answer is { } added)
             {
-                continue;
-            }
-
-            found.Add(next, added);
-            foreach (var import in added.Claims.Imports)
-            {
-                wanted.Enqueue(import.Account);
+                found.Add(added);
+                open.AddRange(added.Claims.Imports.Select(static import => import.Account)
+                    .Where(name => store.Accounts.Find(name) is null && asked.Add(name)).Select(name => TryFetchAsync(name, level)));
             }
         }
 
         if (found.Count > 0)
         {
-            await TakeAsync(found.Values);
+            await TakeAsync(found);
         }
     }
 
@@ -108,7 +110,7 @@ internal sealed partial class AccountFetcher(IAccountLookup lookup, AccountStore
                 (all, _found) = (_found, []);
             }
 
-            if (store.Merge(all) is { } problem)
+            if (store.Merge(all, areFetched: true) is { } problem)
             {
                 LogNotKept(problem);
             }

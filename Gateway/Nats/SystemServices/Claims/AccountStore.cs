@@ -4,12 +4,12 @@ using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.SystemServices.Claims;
 
-/// <summary>Changes an operator's accounts while the server runs: in the live settings, and in the account directory if there is one. Any thread.</summary>
+/// <summary>
+/// Changes an operator's accounts while the server runs: in the live settings, and in the account directory if there is one. Each change is judged, written and
+/// applied in one turn, which it shares with reloads. Any thread.
+/// </summary>
 internal sealed class AccountStore(ReloadableSettings settings, IAccountReload reload, TimeProvider time)
 {
-    private readonly Lock _gate = new();
-    private AccountDeletions _deletions = new();
-
     /// <summary>Accounts as they are now.</summary>
     public OperatorAccounts Accounts => settings.Now.Accounts!;
 
@@ -17,163 +17,67 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
 
     public OperatorOptions Options => Settings.Operator;
 
+    /// <summary>The pushes and deletions that a cache has not stored.</summary>
+    public RecentClaims Recent { get; } = new();
+
     private AccountDirectory? Directory => settings.Now.Directory;
 
     private long Now => time.GetUtcNow().ToUnixTimeSeconds();
 
-    /// <summary>Reads the deletions of earlier runs.</summary>
-    /// <exception cref="InvalidDataException">The directory cannot be read; the message is for an operator.</exception>
-    public void LoadDeletions()
-    {
-        var problems = new List<string>();
-        lock (_gate)
-        {
-            _deletions = AccountDeletions.Load(Directory, problems);
-        }
+    /// <summary>Takes a JWT that the operator has pushed.</summary>
+    /// <returns>The error; null on success.</returns>
+    public string? Push(SignedAccount account) =>
+        Change(known => known.Refuse(account, winsTie: true) is { } refusal ? (known, refusal) : Add(known, [account]));
 
-        reload.Report(problems);
-    }
-
-    /// <summary>Lets a deleted account be fetched again, after a push that a cache does not store.</summary>
-    public void Undo(string name)
-    {
-        lock (_gate)
-        {
-            if (_deletions.Find(name) is { } deletion)
-            {
-                _deletions.Undo(deletion, [name]);
-            }
-        }
-    }
-
-    public void ForgetDeletions()
-    {
-        lock (_gate)
-        {
-            _deletions = new();
-        }
-    }
-
-    /// <summary>The deletion by which an account is gone from here; null for none.</summary>
-    public AccountDeletion? FindDeletion(string name)
-    {
-        lock (_gate)
-        {
-            return Accounts.Find(name) is null ? _deletions.Find(name) : null;
-        }
-    }
-
-    /// <summary>As <see cref="Add"/>, for accounts of other servers. These may have missed an update or a deletion, so what is older is left out.</summary>
-    public string? Merge(IReadOnlyList<SignedAccount> accounts)
-    {
-        lock (_gate)
-        {
-            return Add([.. accounts.Where(account => !IsOutdated(account, Accounts.Find(account.Name)))]);
-        }
-
-        // The server of a URL has the last word, except against a newer JWT in the configuration.
-        bool IsOutdated(SignedAccount account, SignedAccount? known) => (Options.Directory is not null || known is { IsConfigured: true })
-            && (known?.Jwt.IssuedAt > account.Jwt.IssuedAt || FindDeletion(account.Name)?.IssuedAt >= account.Jwt.IssuedAt);
-    }
-
-    /// <summary>Adds or replaces accounts. Several servers may have sent the same account; its newest JWT counts.</summary>
+    /// <summary>Takes JWTs of other servers. These may have missed an update or a deletion, so what is outdated is passed over.</summary>
+    /// <param name="accounts">The JWTs, perhaps several of one account.</param>
+    /// <param name="areFetched">Whether this server has asked for them, and so prefers them to its own of the same second.</param>
     /// <returns>Why not all accounts were stored; null on success.</returns>
-    public string? Add(IReadOnlyList<SignedAccount> accounts)
-    {
-        accounts = [.. accounts.GroupBy(static account => account.Name).Select(static sent => sent.MaxBy(static account => account.Jwt.IssuedAt)!)];
-        lock (_gate)
-        {
-            var taken = Options.MaxAccounts is { } limit && !Options.IsCache ? [.. TakeWithin(limit, accounts)] : accounts;
-            if (taken.Count > 0)
-            {
-                if (Directory?.Write(taken) is { } problem)
-                {
-                    return problem;
-                }
+    public string? Merge(IReadOnlyList<SignedAccount> accounts, bool areFetched) => Change(known => Add(known,
+    [
+        .. accounts.Select(Recent.Correct).OfType<SignedAccount>().Where(account => known.Refuse(account, winsTie: areFetched) is null)
+            .GroupBy(static account => account.Name).Select(static sent => sent.MaxBy(static account => account.Jwt.IssuedAt)!),
+    ]));
 
-                reload.Apply(known => known.With(taken, Now));
-            }
-
-            return taken.Count < accounts.Count ? "jwt store is full" : null;
-        }
-    }
-
-    /// <summary>Removes the accounts of a deletion that the operator has just sent.</summary>
-    /// <returns>The error; null on success.</returns>
-    public string? Delete(AccountDeletion deletion)
-    {
-        lock (_gate)
-        {
-            return Delete(deletion, deletion.Names, deletion.Names);
-        }
-    }
-
-    /// <summary>Does what this server has missed of a deletion that another one tells of.</summary>
+    /// <summary>Removes the accounts of a deletion that were not issued again after it. They are gone even if the directory cannot be written.</summary>
     /// <param name="deletion">The deletion.</param>
-    /// <param name="undone">Its accounts that were pushed again, as far as the other server knows.</param>
+    /// <param name="isKept">Whether it is stored, so that its accounts stay away.</param>
     /// <returns>The error; null on success.</returns>
-    public string? CatchUp(AccountDeletion deletion, IReadOnlySet<string> undone)
+    public string? Delete(AccountDeletion deletion, bool isKept) => Change(known =>
     {
-        lock (_gate)
-        {
-            var news = _deletions.FindNews(deletion);
-            var missed = news.FindAll(name => !undone.Contains(name) && Accounts.Find(name)?.Jwt.IssuedAt <= deletion.IssuedAt);
-            var problem = news.Count == 0 ? null : Delete(deletion, missed, news);
-            _deletions.Undo(deletion, undone.Where(name => Accounts.Find(name) is null));
-            return problem;
-        }
-    }
+        string[] ended = [.. deletion.Names.Where(name => known.Find(name) is { } account && deletion.Ends(account))];
 
-    /// <summary>The accounts of a deletion that were pushed again, here or at another server.</summary>
-    public List<string> FindUndone(AccountDeletion deletion)
-    {
-        lock (_gate)
-        {
-            return [.. deletion.Names.Where(name => Accounts.Find(name) is not null || _deletions.IsUndone(name))];
-        }
-    }
+        // First, since it outweighs the files of accounts that a crash leaves.
+        var notWritten = isKept ? Directory!.Write(deletion) : null;
+        var notDeleted = Directory!.Delete(ended, Options.DeletesForGood || Options.IsCache);
+        return (known.Without(ended, Now, isKept ? deletion : null), notWritten ?? notDeleted);
+    });
 
-    /// <summary>Removes accounts.</summary>
-    /// <param name="names">Their names.</param>
-    /// <param name="isForGood">Whether their files are deleted; otherwise they are renamed.</param>
+    /// <summary>Lets a cache forget accounts.</summary>
     /// <returns>The error; null on success.</returns>
-    public string? Remove(IReadOnlyCollection<string> names, bool isForGood)
-    {
-        lock (_gate)
-        {
-            if (Directory!.Delete(names, isForGood) is { } problem)
-            {
-                return problem;
-            }
-
-            reload.Apply(known => known.Without(names, Now));
-            return null;
-        }
-    }
+    public string? Evict(IReadOnlyCollection<string> names) =>
+        Change(known => Directory!.Delete(names, isForGood: true) is { } problem ? (known, problem) : (known.Without(names, Now), null));
 
     /// <summary>Rebuilds the accounts without expired activations, and without JWTs whose signatures have proved invalid.</summary>
     public void Refresh() => reload.Apply(known => known.With([], Now));
 
-    /// <summary>
-    /// The accounts go first: one that a crash leaves beside its deletion would count as pushed again. A cache writes no deletion, since it may miss the push
-    /// that undoes one.
-    /// </summary>
-    private string? Delete(AccountDeletion deletion, IEnumerable<string> removed, IEnumerable<string> noted)
+    private string? Change(Func<OperatorAccounts, (OperatorAccounts Accounts, string? Problem)> change)
     {
-        var problem = Remove([.. removed.Where(name => Accounts.Find(name) is not null)], Options.DeletesForGood || Options.IsCache);
-        if (problem is not null)
+        string? problem = null;
+        reload.Apply(known =>
         {
-            return problem;
-        }
-
-        _deletions.Note(deletion, noted);
-        return Options.IsCache ? null : Directory!.Write(deletion);
+            (var next, problem) = change(known);
+            return next;
+        });
+        return problem;
     }
 
-    /// <summary>Selects the accounts that are already known, and as many new ones as the limit allows.</summary>
-    private IEnumerable<SignedAccount> TakeWithin(int limit, IReadOnlyList<SignedAccount> accounts)
+    /// <summary>Stores the accounts that are already known, and as many new ones as the limit allows.</summary>
+    private (OperatorAccounts Accounts, string? Problem) Add(OperatorAccounts known, List<SignedAccount> accounts)
     {
-        var count = Accounts.Count;
-        return accounts.Where(account => Accounts.Find(account.Name) is not null || ++count <= limit);
+        var room = (Options.IsCache ? null : Options.MaxAccounts) - known.Count ?? int.MaxValue;
+        var taken = accounts.FindAll(account => known.Find(account.Name) is not null || room-- > 0);
+        var full = taken.Count < accounts.Count ? "jwt store is full" : null;
+        return taken.Count == 0 ? (known, full) : Directory?.Write(taken) is { } problem ? (known, problem) : (known.With(taken, Now), full);
     }
 }

@@ -32,7 +32,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     private const string Requests = "$SYS.REQ.CLAIMS.";
     private const string Lookups = "$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP";
 
-    /// <summary>Where servers of Bayou tell each other of a deletion: its JWT, then a line for each of its accounts that was pushed again.</summary>
+    /// <summary>Where servers of Bayou tell each other the JWT of a deletion that a full resolver has carried out.</summary>
     private const string Deletions = Requests + "DELETED";
 
     /// <summary>Subject of the request that the timer queues for periodic upkeep.</summary>
@@ -76,9 +76,6 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
 
     private int _fetchesLeft;
 
-    /// <summary>Whether a deletion has come since the last upkeep.</summary>
-    private bool _hasNewDeletion;
-
     /// <summary>Whether other servers may have accounts that this server has not heard of.</summary>
     private volatile bool _isBehind;
 
@@ -115,6 +112,8 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
 
     private OperatorOptions Options => _store.Options;
 
+    private bool IsTimeToCompare => _time.GetElapsedTime(_compared) >= Options.SyncInterval;
+
     public override void Dispose()
     {
         _fetcher?.Dispose();
@@ -138,7 +137,6 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
         _reload.Report(Accounts.Problems);
-        _store.LoadDeletions();
         if (_http is not null)
         {
             // No client would cause a fetch of a preloaded account, which may lack revocations. There may be too many to wait for a server that is down.
@@ -191,7 +189,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
             {
                 if (request.Subject == _inbox)
                 {
-                    merged.AddRange(FindNewer(request.Text));
+                    merged.AddRange(ReadOthers(request.Text));
                     continue;
                 }
 
@@ -229,15 +227,13 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
                 Update(request, tokens.Length switch { 6 => tokens[3], 5 => tokens[2], _ => null });
                 break;
             case "DELETE":
-                _hasNewDeletion = true;
                 Delete(request);
                 break;
             case "DELETED":
-                _hasNewDeletion = true;
-                CatchUp(request.Text.Split('\n'));
+                CatchUp(request.Text);
                 break;
             case "LOOKUP":
-                Tell(_store.FindDeletion(tokens[3]));
+                Tell(Accounts.FindDeletion(tokens[3]));
                 _replies.Send(request.ReplyTo, [], Encoding.UTF8.GetBytes(Accounts.Find(tokens[3])?.Text ?? ""));
                 break;
             case "LIST":
@@ -262,33 +258,33 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
         {
             if (_cache.FindUnused(Accounts, _store.Settings) is { Count: > 0 } unused)
             {
-                _store.Remove(unused, isForGood: true);
+                _store.Evict(unused);
                 _missing?.NoteEvicted(unused);
             }
 
             RefreshCache();
         }
-        else if (Options.Directory is not null && (_isBehind || _time.GetElapsedTime(_compared) >= Options.SyncInterval))
+        else if (Options.Directory is not null && (_isBehind || IsTimeToCompare))
         {
             Compare();
         }
     }
 
     /// <summary>
-    /// A cache that was away may have missed a revocation, and an account in use is never evicted. A deletion it needs only while the answer of a server that
-    /// has missed it may be on its way.
+    /// Asks for all accounts again, since one in use is never evicted. A cache may have missed a revocation while it was away, and it is told of none that the
+    /// other servers take from their preloads.
     /// </summary>
     private void RefreshCache()
     {
-        if (!_hasNewDeletion)
+        _store.Recent.Age();
+        (_fetchesLeft, _isBehind) = (_isBehind ? FetchRounds : Math.Max(0, _fetchesLeft - 1), false);
+        if (_fetchesLeft > 0 || IsTimeToCompare)
         {
-            _store.ForgetDeletions();
-        }
-
-        (_fetchesLeft, _isBehind, _hasNewDeletion) = (_isBehind ? FetchRounds : Math.Max(0, _fetchesLeft - 1), false, false);
-        foreach (var account in _fetchesLeft > 0 ? Accounts.All : [])
-        {
-            _fetcher!.TryFetch(account.Name, out _);
+            _compared = _time.GetTimestamp();
+            foreach (var account in Accounts.All)
+            {
+                _fetcher?.TryFetch(account.Name, out _, isRepeated: _fetchesLeft == 0);
+            }
         }
     }
 
@@ -312,11 +308,14 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
             && !(account.Imports.Count > 0 && _table.Find(account.Name) is { Router.HasStreams: true }))
         {
             message = "jwt update cache skipped";
-            _store.Undo(account.Name);
+            _store.Recent.Note(account);
         }
         else
         {
-            problem ??= _store.Add([account!]);
+            problem ??= _store.Push(account!);
+
+            // A server that has missed the deletion has taken this push.
+            Tell(problem == ClaimOrder.Deleted ? Accounts.FindDeletion(account!.Name) : null);
 
             // An exporter whose clients are at other servers would never be fetched here. A full resolver is sent all accounts anyway.
             var isOnDemand = Options.IsCache || Options.Directory is null;
@@ -329,13 +328,12 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
         Answer(request, name ?? account?.Name ?? "n/a", message, problem is null ? null : $"jwt update resulted in error - {problem}");
     }
 
-    /// <summary>Accounts of another server that are newer than those here.</summary>
-    private IEnumerable<SignedAccount> FindNewer(string lines)
+    /// <summary>The valid accounts of another server that differ from those here.</summary>
+    private IEnumerable<SignedAccount> ReadOthers(string lines)
     {
         foreach (var (name, jwt) in ReadLines(lines))
         {
-            if (Accounts.Find(name)?.Text != jwt && Accounts.Read(jwt, out var account) is null && account!.Name == name
-                && !(Accounts.Find(name)?.Jwt.IssuedAt >= account.Jwt.IssuedAt))
+            if (Accounts.Find(name)?.Text != jwt && Accounts.Read(jwt, out var account) is null && account!.Name == name)
             {
                 yield return account;
             }
@@ -344,20 +342,39 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
 
     private void Take(List<SignedAccount> merged)
     {
-        if (merged.Count > 0 && _store.Merge(merged) is { } problem)
+        if (merged.Count > 0 && _store.Merge(merged, areFetched: false) is { } problem)
         {
             _reload.Report([$"accounts of another server are left out: {problem}"]);
         }
 
-        merged.ForEach(account => Tell(_store.FindDeletion(account.Name)));
+        merged.ForEach(account => Tell(Accounts.FindDeletion(account.Name)));
         merged.Clear();
     }
 
     private void Delete(Request request)
     {
-        var problem = ReadDeletion(request.Text, out var deletion) ?? _store.Delete(deletion!);
-        var error = problem is null ? null : $"delete accounts request by {deletion?.Jwt.Subject} failed - {problem}";
-        Answer(request, null, $"deleted {deletion?.Names.Count} accounts", error);
+        if ((ReadDeletion(request.Text, out var deletion) ?? CarryOut(deletion!)) is { } problem)
+        {
+            Answer(request, null, "", $"delete accounts request by {deletion?.Jwt.Subject} failed - {problem}");
+            return;
+        }
+
+        var failed = deletion!.Names.Count(name => Accounts.Find(name) is not null);
+        var message = $"deleted {deletion.Names.Count - failed} accounts";
+        Answer(request, null, message, failed == 0 ? null : $"{message}, failed for {failed} - {ClaimOrder.Reissued}");
+    }
+
+    /// <summary>A cache keeps a deletion only when a full resolver tells of it, since that may refuse it.</summary>
+    private string? CarryOut(AccountDeletion deletion)
+    {
+        if (Options.IsCache)
+        {
+            _store.Recent.Note(deletion);
+        }
+
+        var problem = _store.Delete(deletion, isKept: !Options.IsCache);
+        Tell(Options.IsCache ? null : deletion);
+        return problem;
     }
 
     /// <summary>Reads a deletion, and says why this server does not carry it out; null if it does.</summary>
@@ -371,35 +388,23 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
             : null;
     }
 
-    /// <summary>Tells the other servers of a deletion, because one of them has offered or asked for an account of it.</summary>
+    /// <summary>Tells the other servers of a deletion: when it is new, and when one of them has offered or asked for an account of it.</summary>
     private void Tell(AccountDeletion? deletion)
     {
         if (deletion is not null && !(_told.TryGetValue(deletion.Text, out var last) && _time.GetElapsedTime(last) < TellingPause))
         {
             _told[deletion.Text] = _time.GetTimestamp();
-            _replies.Send(Encoding.UTF8.GetBytes(Deletions), [], Encoding.UTF8.GetBytes(string.Join('\n', [deletion.Text, .. _store.FindUndone(deletion)])));
+            _replies.Send(Encoding.UTF8.GetBytes(Deletions), [], Encoding.UTF8.GetBytes(deletion.Text));
         }
     }
 
-    /// <summary>Takes a deletion that another server tells of. If that server is the one that has missed something, a later push, it is told so.</summary>
-    private void CatchUp(string[] lines)
+    /// <summary>Takes a deletion that another server tells of.</summary>
+    private void CatchUp(string text)
     {
-        if (ReadDeletion(lines[0], out var deletion) is not null)
-        {
-            return;
-        }
-
-        var undone = lines[1..].ToHashSet(StringComparer.Ordinal);
-        if (_store.CatchUp(deletion!, undone) is { } problem)
+        if (ReadDeletion(text, out var deletion) is null && Accounts.IsNews(deletion!) && _store.Delete(deletion!, isKept: true) is { } problem)
         {
             _reload.Report([$"a deletion of accounts that this server had missed has failed: {problem}"]);
         }
-        else if (!Options.IsCache && !undone.IsSupersetOf(_store.FindUndone(deletion!)))
-        {
-            Tell(deletion);
-        }
-
-        _isBehind |= !Options.IsCache && undone.Any(name => Accounts.Find(name) is null);
     }
 
     /// <summary>Sends all accounts if the requester's hash differs from this server's, then an empty message to mark the end.</summary>

@@ -3,8 +3,8 @@ using Bayou.Gateway.Accounts;
 namespace Bayou.Gateway.SystemServices.Claims;
 
 /// <summary>
-/// Fetches the accounts that this server needs although no login asks for them: exporters, accounts with streams, and preloaded ones that the URL has not
-/// answered about, which may lack revocations. One caller at a time.
+/// Fetches the accounts that this server needs although no login asks for them: exporters, accounts with streams, and preloaded ones that their source has
+/// not answered about, which may lack revocations. One caller at a time.
 /// </summary>
 internal sealed class MissingAccounts(AccountStore store, AccountTable table, AccountFetcher fetcher, TimeProvider time)
 {
@@ -27,8 +27,7 @@ internal sealed class MissingAccounts(AccountStore store, AccountTable table, Ac
         var (accounts, now) = (store.Accounts, time.GetUtcNow().ToUnixTimeSeconds());
         string[] names =
         [
-            .. accounts.All.Where(account => accounts.Url is not null && account is { IsConfigured: true, IsConfirmed: false })
-                .Select(static account => account.Name),
+            .. accounts.All.Where(static account => account is { IsConfigured: true, IsConfirmed: false }).Select(static account => account.Name),
             .. table.All.Where(account => account is { Options: null, Router.HasStreams: true } && !_evicted.Contains(account.Name))
                 .Select(static account => account.Name),
             .. accounts.All.SelectMany(static account => account.Imports).Select(static import => import.Claims.Account)

@@ -4,9 +4,9 @@ namespace Bayou.Gateway.SystemServices.Claims;
 
 /// <summary>
 /// Checks the signatures of all accounts once clients are served, with half a processor at most. Clients do not wait for this pass: an account's own signatures
-/// are checked before its first client is let in.
+/// are checked before its first client is let in. The preloaded accounts that have passed are then stored.
 /// </summary>
-internal sealed class SignatureCheck(AccountStore store, IHostApplicationLifetime lifetime, TimeProvider time) : BackgroundService
+internal sealed class SignatureCheck(AccountStore store, IAccountReload reload, IHostApplicationLifetime lifetime, TimeProvider time) : BackgroundService
 {
     private static readonly TimeSpan Turn = TimeSpan.FromMilliseconds(20);
 
@@ -31,5 +31,7 @@ internal sealed class SignatureCheck(AccountStore store, IHostApplicationLifetim
         {
             store.Refresh();
         }
+
+        reload.StorePreloads();
     }
 }

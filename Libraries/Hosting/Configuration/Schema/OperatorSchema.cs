@@ -99,7 +99,7 @@ internal static partial class OperatorSchema
         new ConfigOption<ServerOptions>
         {
             Name = "resolver_pinned_accounts", Type = OptionType.Any,
-            Apply = (o, entry, reader) => Set(o, operators => operators with { PinnedAccounts = reader.ReadStrings(entry) }),
+            Apply = (o, entry, reader) => Set(o, operators => operators with { PinnedAccounts = reader.ReadStrings(entry, mayBeEmpty: true) }),
         }
             .Means("Accounts that clients may be in, beside the system account: one, or a list. Default: all.").Reloads("Gateway.Operator.PinnedAccounts"),
     ];

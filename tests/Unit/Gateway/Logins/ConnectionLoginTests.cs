@@ -160,7 +160,7 @@ public sealed class ConnectionLoginTests : IDisposable
     [Theory]
     [InlineData("unchanged", false)]
     [InlineData("other description", false)]
-    [InlineData("forgotten", false)]
+    [InlineData("deleted", true)]
     [InlineData("no service", true)]
     [InlineData("not for the tenant", true)]
     public void UpdateOfTheAccountOfAnAuthCallout_TakesEffectAtOnce_NotWithTheNextOneOfTheClientsAccount(string update, bool isClosed)
@@ -181,7 +181,7 @@ public sealed class ConnectionLoginTests : IDisposable
         {
             "unchanged" => [service],
             "other description" => [signer.SignAccount(new { authorization, description = "new" })],
-            "forgotten" => [],
+            "deleted" => [],
             "no service" => [signer.SignAccount()],
             _ => [signer.SignAccount(new { authorization = new { authorization.auth_users } })],
         };
