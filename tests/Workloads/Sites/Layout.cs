@@ -15,7 +15,8 @@ internal sealed class Layout(World world, Random random)
 
     public void Draw()
     {
-        if (world.Options.Trucks > 0)
+        // Claims has a site of its own, so beside it a hub without trucks is enough.
+        if (world.Options is { Trucks: > 0 } or { Only: ["Claims"] })
         {
             DrawFleet();
             return;

@@ -13,6 +13,12 @@ public sealed class Login(Account account, JsonObject? entry)
     /// <summary>Further lines of the handshake, for clients that speak WebSocket; null for the others.</summary>
     public string? WebSocketHeaders { get; init; }
 
+    /// <summary>Adds further credentials to the CONNECT of a NATS client, which may sign the server's nonce.</summary>
+    public Action<JsonObject, string>? Prove { get; init; }
+
+    /// <summary>Whether a NATS client ends with its first connection or refusal. It does not give that connection up for silence.</summary>
+    public bool IsForOneTry { get; init; }
+
     public string? User => (string?)entry?["user"];
 
     public string? Password => (string?)entry?["password"];

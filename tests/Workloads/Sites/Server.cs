@@ -82,7 +82,7 @@ public sealed class Server
     public void WriteConfiguration()
     {
         var file = new JsonObject();
-        foreach (var account in _world.Accounts.Append(_world.System).Where(static account => !account.IsGlobal))
+        foreach (var account in _world.Accounts.Append(_world.System).Where(account => !account.IsGlobal && !Site.HasSignedAccounts))
         {
             file.Block("accounts").Block(account.Name).Merge(account.Settings);
         }

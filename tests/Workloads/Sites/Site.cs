@@ -33,6 +33,9 @@ public sealed class Site(string name, SiteRole role)
     /// <summary>The encryption keys that a new one has replaced or is replacing, oldest first.</summary>
     public List<string> FormerKeys { get; } = [];
 
+    /// <summary>Whether an operator signs its accounts, which takes the place of those of the world.</summary>
+    public bool HasSignedAccounts { get; init; }
+
     public Troubles Troubles { get; init; } = new();
 
     /// <summary>The times in which a line to another site was faulty or turned off.</summary>

@@ -12,12 +12,14 @@ public sealed class NatsClient
 {
     private static readonly TimeSpan PingInterval = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan UsualTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan LoginTimeout = TimeSpan.FromSeconds(10);
 
     private readonly Func<IReadOnlyList<Server>> _servers;
     private readonly Random _random;
     private readonly SortedDictionary<int, NatsSubscription> _subscriptions = [];
     private readonly SortedDictionary<string, TaskCompletionSource<NatsMessage?>> _requests = new(StringComparer.Ordinal);
     private readonly Queue<TaskCompletionSource<bool>> _pings = new();
+    private readonly Task _life;
     private TaskCompletionSource _connected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Wire? _wire;
     private bool _hasHeard;
@@ -27,7 +29,7 @@ public sealed class NatsClient
     {
         (World, Name, _servers, Login, _random) = (world, name, servers, login, random);
         Subscribe($"_INBOX.{name}.answer.*", answer => _requests.GetValueOrDefault(answer.Subject)?.TrySetResult(answer));
-        world.Detach(name, KeepConnectedAsync());
+        world.Detach(name, _life = KeepConnectedAsync());
     }
 
     public World World { get; }
@@ -57,6 +59,18 @@ public sealed class NatsClient
         return Server is not null || (await World.InTimeAsync(_connected.Task, timeout) && Server is not null);
     }
 
+    /// <summary>Waits for the outcome of a login that <see cref="Login.IsForOneTry"/>: whether it is let in. Null if none comes, and it gives up.</summary>
+    public async Task<bool?> WaitAdmittedAsync()
+    {
+        if (await World.InTimeAsync(Task.WhenAny(_connected.Task, _life), LoginTimeout))
+        {
+            return Connections > 0;
+        }
+
+        await CloseAsync(isCrash: true);
+        return null;
+    }
+
     /// <summary>Sends a message; false, with nothing sent, between connections.</summary>
     public bool Publish(string subject, ReadOnlySpan<byte> payload, Headers? headers = null, string? replyTo = null)
     {
@@ -83,6 +97,9 @@ public sealed class NatsClient
         SendLine(_subscriptions[id].Line);
         return _subscriptions[id];
     }
+
+    /// <summary>Sends all subscriptions again. The server passes over those that it has.</summary>
+    public void Resubscribe() => _subscriptions.Values.ToList().ForEach(subscription => SendLine(subscription.Line));
 
     /// <summary>Sends a request, after a wait for a connection if there is none; null without an answer in time.</summary>
     public async Task<NatsMessage?> RequestAsync(string subject, byte[] payload, Headers? headers = null, TimeSpan? timeout = null)
@@ -129,6 +146,11 @@ public sealed class NatsClient
                 await ServeAsync(server, wire);
             }
 
+            if (Login.IsForOneTry)
+            {
+                return;
+            }
+
             await World.WaitAsync(_random.Seconds(0.05, 0.6), World.Ended);
         }
     }
@@ -136,7 +158,7 @@ public sealed class NatsClient
     private async Task ServeAsync(Server server, Wire wire)
     {
         _hasHeard = false;
-        using var pinging = World.Time.CreateTimer(_ => CheckPulse(wire), state: null, PingInterval, PingInterval);
+        using var pinging = Login.IsForOneTry ? null : World.Time.CreateTimer(_ => CheckPulse(wire), state: null, PingInterval, PingInterval);
         await wire.ReadAsync(bytes => Parse(server, wire, bytes));
         (Server, _wire) = (null, null);
         _connected = _connected.Task.IsCompleted ? new(TaskCreationOptions.RunContinuationsAsynchronously) : _connected;
@@ -241,7 +263,7 @@ public sealed class NatsClient
         {
             case "INFO" when _wire is null && !IsClosed:
                 _wire = wire;
-                LogIn();
+                LogIn(line[verb.Length..]);
                 break;
             case "PONG":
                 _pings.Dequeue().SetResult(true);
@@ -267,7 +289,7 @@ public sealed class NatsClient
         }
     }
 
-    private void LogIn()
+    private void LogIn(string info)
     {
         var connect = new JsonObject { ["verbose"] = false, ["protocol"] = 1, ["headers"] = true, ["no_responders"] = true, ["name"] = Name };
         if (Login.User is not null)
@@ -275,8 +297,9 @@ public sealed class NatsClient
             (connect["user"], connect["pass"]) = (Login.User, Login.Password);
         }
 
+        Login.Prove?.Invoke(connect, (string)JsonNode.Parse(info)!["nonce"]!);
         SendLine($"CONNECT {connect.ToJsonString()}");
-        _subscriptions.Values.ToList().ForEach(subscription => SendLine(subscription.Line));
+        Resubscribe();
         _ = PingAsync();
     }
 }
