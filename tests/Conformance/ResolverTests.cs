@@ -180,40 +180,6 @@ public sealed class ResolverTests : IDisposable
     }
 
     [Fact]
-    [Trait("Stage", "extended")]
-    public async Task CacheThatHasForgottenAnAccountWithAStream_TakesThePushOfItsFirstImport()
-    {
-        var limits = new { subs = -1, payload = -1, conn = -1, imports = -1, disk_storage = -1 };
-        var file = Path.Combine(Directory.CreateDirectory(_directory.File("accounts")).FullName, _operator.Account.Public + ".jwt");
-        await File.WriteAllTextAsync(file, _operator.SignAccount(new { limits }), TestContext.Current.CancellationToken);
-        await ConfigureAsync("1h");
-        await using var server = await ServerProcess.StartAsync(
-            new ServerLaunch { Directory = _directory.File("data"), Flags = ["-js", "-c", _directory.File("server.conf")] });
-        using (var client = await RawClient.ConnectAsync(server.Port))
-        {
-            await client.SendAsync(Connect(client, _operator.SignUser(_user)));
-            await client.SendAsync("SUB answer 1\r\nPUB $JS.API.STREAM.CREATE.S answer 12\r\n{\"name\":\"S\"}\r\n");
-            await client.ReadUntilAsync("did_create");
-        }
-
-        await ConfigureAsync("1s");
-        server.Reload();
-        await Eventually.HoldsAsync(() => Task.FromResult(!File.Exists(file)));
-        using var admin = await RawClient.ConnectAsync(server.Port);
-        var pushed = _operator.SignAccount(new { limits, imports = new[] { new { subject = "S", account = _system.Public, type = "stream" } } });
-        await admin.SendAsync(Connect(admin, _operator.SignUser(_user, signer: _system)));
-        await admin.SendAsync($"SUB answer 1\r\nPUB $SYS.REQ.CLAIMS.UPDATE answer {pushed.Length}\r\n{pushed}\r\n");
-        await admin.ReadUntilAsync("jwt update");
-        Assert.True(File.Exists(file));
-
-        Task ConfigureAsync(string ttl) => File.WriteAllTextAsync(
-            _directory.File("server.conf"),
-            $"operator: {_operator.Jwt}\nsystem_account: {_system.Public}\nresolver {{ type: cache, ttl: \"{ttl}\", dir: \"{Path.GetDirectoryName(file)}\" }}\n"
-                + $"resolver_preload {{ {_system.Public}: {_operator.SignAccount(account: _system)} }}\n",
-            TestContext.Current.CancellationToken);
-    }
-
-    [Fact]
     public async Task UrlOfTheResolver_FollowsAReload()
     {
         var system = KeyValuePair.Create(_system.Public, _operator.SignAccount(account: _system));

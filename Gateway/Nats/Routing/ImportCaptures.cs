@@ -24,18 +24,6 @@ internal sealed class ImportCaptures
         }
     }
 
-    /// <summary>Whether any subscription has a shadow.</summary>
-    public bool HasShadows
-    {
-        get
-        {
-            lock (_gate)
-            {
-                return _shadows.Values.Any(static shadows => shadows.Count > 0);
-            }
-        }
-    }
-
     /// <summary>Follows a change of the streams' subjects.</summary>
     public void Replace(IReadOnlyList<InternalSubscription> former, IReadOnlyList<InternalSubscription> added) =>
         Change([.. former.Where(static own => own.TakesImports)], [.. added.Where(static own => own.TakesImports)]);

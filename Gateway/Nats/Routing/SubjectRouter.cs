@@ -71,9 +71,6 @@ public sealed class SubjectRouter
     /// <summary>Whether a stream or a mirror of the account listens at this server.</summary>
     internal bool HasStreams => _captures.HasCaptures;
 
-    /// <summary>Whether a stream or a mirror of the account takes messages that it imports.</summary>
-    internal bool CapturesImports => _captures.HasShadows;
-
     /// <summary>Replaces <see cref="StreamImports"/>, and subscribes the account's streams to them.</summary>
     internal void Import(StreamImport[] imports) => _captures.Follow(_streamImports = imports);
 

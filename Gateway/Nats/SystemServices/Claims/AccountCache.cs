@@ -6,9 +6,9 @@ namespace Bayou.Gateway.SystemServices.Claims;
 
 /// <summary>
 /// Finds the accounts to evict on a server that only caches those of its clients (<c>resolver { type: cache }</c>): accounts that have been unused for some
-/// time and, above the limit, the least recently used ones. Those with clients or with streams that store imports are in use, and an exporter stays as long
-/// as its importers. So does an account whose loss would bring rights back: a preloaded one, whose older JWT the next reload would take, and one with an auth
-/// callout, which may yet withdraw from the clients that it has admitted to others.
+/// time and, above the limit, the least recently used ones. Those with clients are in use, and so are those with streams, for which any change of claims can
+/// bring an import to life. An exporter stays as long as its importers. So does an account whose loss would bring rights back: a preloaded one, whose older JWT
+/// the next reload would take, and one with an auth callout, which may yet withdraw from the clients that it has admitted to others.
 /// </summary>
 internal sealed class AccountCache(AccountTable table, TimeProvider time)
 {
@@ -42,7 +42,7 @@ internal sealed class AccountCache(AccountTable table, TimeProvider time)
 
         bool IsUsed(SignedAccount account) => accounts.IsPreloaded(account.Name) || account.Name == options.SystemAccount
             || account.Claims.Authorization.AuthUsers.Count > 0
-            || table.Find(account.Name) is { ClientCount: > 0 } or { LeafCount: > 0 } or { Router.CapturesImports: true }
+            || table.Find(account.Name) is { ClientCount: > 0 } or { LeafCount: > 0 } or { Router.HasStreams: true }
             || !_uses.TryGetValue(account.Name, out var last) || last.ClientCount != CountClients(account);
     }
 

@@ -259,7 +259,6 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
             if (_cache.FindUnused(Accounts, _store.Settings) is { Count: > 0 } unused)
             {
                 _store.Evict(unused);
-                _missing?.NoteEvicted(unused);
             }
 
             RefreshCache();
@@ -296,16 +295,15 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
     }
 
     /// <summary>
-    /// Stores an updated account, which must be the one that the subject names, if any. A cache takes only accounts that it already holds, and those whose
-    /// streams may store what they import.
+    /// Stores an updated account, which must be the one that the subject names, if any. A cache takes only accounts that it already holds, and those with
+    /// streams.
     /// </summary>
     private void Update(Request request, string? name)
     {
         var problem = Accounts.Read(request.Text, out var account)
             ?? (name is not null && name != account!.Name ? "subject does not match jwt content" : null);
         var message = "jwt updated";
-        if (problem is null && Options.IsCache && Accounts.Find(account!.Name) is null
-            && !(account.Imports.Count > 0 && _table.Find(account.Name) is { Router.HasStreams: true }))
+        if (problem is null && Options.IsCache && Accounts.Find(account!.Name) is null && _table.Find(account.Name) is not { Router.HasStreams: true })
         {
             message = "jwt update cache skipped";
             _store.Recent.Note(account);

@@ -8,13 +8,8 @@ namespace Bayou.Gateway.SystemServices.Claims;
 /// </summary>
 internal sealed class MissingAccounts(AccountStore store, AccountTable table, AccountFetcher fetcher, TimeProvider time)
 {
-    /// <summary>Accounts with streams that a cache has forgotten on purpose.</summary>
-    private readonly HashSet<string> _evicted = new(StringComparer.Ordinal);
-
     private HashSet<string> _missing = [];
     private Task _round = Task.CompletedTask;
-
-    public void NoteEvicted(IEnumerable<string> names) => _evicted.UnionWith(names.Where(name => table.Find(name) is { Router.HasStreams: true }));
 
     /// <summary>Begins a round of fetches, unless the last one is still under way.</summary>
     public void Fetch(CancellationToken stopping)
@@ -28,8 +23,7 @@ internal sealed class MissingAccounts(AccountStore store, AccountTable table, Ac
         string[] names =
         [
             .. accounts.All.Where(static account => account is { IsConfigured: true, IsConfirmed: false }).Select(static account => account.Name),
-            .. table.All.Where(account => account is { Options: null, Router.HasStreams: true } && !_evicted.Contains(account.Name))
-                .Select(static account => account.Name),
+            .. table.All.Where(static account => account is { Options: null, Router.HasStreams: true }).Select(static account => account.Name),
             .. accounts.All.SelectMany(static account => account.Imports).Select(static import => import.Claims.Account)
                 .Where(name => accounts.Find(name) is not { } exporter || exporter.Jwt.CheckTime(now) is not null),
         ];

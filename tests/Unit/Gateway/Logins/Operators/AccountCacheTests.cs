@@ -90,15 +90,15 @@ public sealed class AccountCacheTests : IDisposable
     }
 
     [Theory]
-    [InlineData("a", 1)]
-    [InlineData("b", 3)]
-    public void AccountWithAStream_StaysIfThatStoresWhatItImports(string subject, int goneCount)
+    [InlineData("a")]
+    [InlineData("b")]
+    public void AccountWithAStream_Stays_AlsoWhileThatStoresNothingThatItImports(string subject)
     {
         _table.Apply(new GatewayOptions(), _accounts.Options);
         _alive[2].Router.Replace([], [new(Encoding.ASCII.GetBytes(subject), new Store(), predicate: null, InterestScope.ThisServer) { TakesImports = true }]);
         Find(Hour);
         _time.Advance(2 * Hour);
-        Assert.Equal(goneCount, Find(Hour).Count);
+        Assert.Equal([Name(0)], Find(Hour));
     }
 
     public void Dispose()
