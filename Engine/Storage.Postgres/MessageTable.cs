@@ -1,24 +1,14 @@
-using System.Data;
 using Bayou.Records;
-using Npgsql;
 
 namespace Bayou.Storage.Postgres;
 
 /// <summary>Reads the messages of channels. While the database is unreachable, reads fail at once instead of waiting for it.</summary>
-internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway, TimeProvider time)
+internal sealed class MessageTable(IStoreDatabase database, Func<bool> isAway, TimeProvider time)
 {
     /// <summary>Approximate bytes that a reader fetches at a time.</summary>
     private const int TargetBytes = 256 * 1024;
 
     private const int MaxRows = 256;
-
-    private const string Range = """
-        SELECT Data, FirstSequence FROM MessageBatch WHERE GroupId = $1 AND LastSequence BETWEEN $2 AND $3 ORDER BY LastSequence LIMIT $4
-        """;
-
-    private const string Place = """
-        SELECT FirstSequence, LastSequence, StoredAt FROM MessageBatch WHERE GroupId = $1 AND LastSequence >= $2 ORDER BY LastSequence LIMIT 1
-        """;
 
     /// <summary>A read that takes longer than this counts as hanging.</summary>
     private static readonly TimeSpan LongestRead = TimeSpan.FromSeconds(1);
@@ -40,8 +30,7 @@ internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway,
     {
         var limit = averageBytes == 0 ? 4 : Math.Clamp(TargetBytes / averageBytes, 1, MaxRows);
         var (bytes, first) = (0L, 0UL);
-        foreach (var (data, standsFrom) in Query(
-            Range, static reader => (reader.GetFieldValue<byte[]>(0), (ulong)reader.GetInt64(1)), (long)group.Value, (long)from, (long)to, (long)limit))
+        foreach (var (data, standsFrom) in Query(() => database.ReadBatches(group, from, to, limit)))
         {
             first = batches.Count == 0 ? standsFrom : first;
             var error = RecordBatch.TryRead(data, out var batch);
@@ -65,18 +54,14 @@ internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway,
 
     /// <summary>The batch that holds a message; null if there is none.</summary>
     /// <exception cref="DatabaseAwayException">The database does not answer.</exception>
-    public (ulong First, ulong Last, long StoredAt)? Locate(GroupId group, ulong sequence)
-    {
-        var found = Query(
-            Place, static reader => ((ulong)reader.GetInt64(0), (ulong)reader.GetInt64(1), reader.GetInt64(2)), (long)group.Value, (long)sequence);
-        return found is [var (first, last, storedAt)] && first <= sequence ? (first, last, storedAt) : null;
-    }
+    public (ulong First, ulong Last, long StoredAt)? Locate(GroupId group, ulong sequence) =>
+        Query(() => database.ListBatches(group, sequence, sequence, limit: 1)) is [var row] && row.First <= sequence ? row : null;
 
     /// <summary>False while a dump is being restored.</summary>
     /// <exception cref="DatabaseAwayException">The database does not answer.</exception>
-    public bool IsWhole() => Query(StoreTables.AreWhole, static reader => reader.GetValue(0) is true) is [true];
+    public bool IsWhole() => Query(database.IsWhole);
 
-    private List<T> Query<T>(string text, Func<NpgsqlDataReader, T> read, params ReadOnlySpan<long> parameters)
+    private T Query<T>(Func<T> read)
     {
         if (isAway() || !TryBegin(out var begun))
         {
@@ -85,21 +70,7 @@ internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway,
 
         try
         {
-            using (var connection = database.OpenConnection())
-            {
-                try
-                {
-                    return Query(connection, text, read, parameters);
-                }
-                catch (NpgsqlException exception) when (connection.FullState == ConnectionState.Broken && exception.InnerException is not TimeoutException)
-                {
-                    // A database or a proxy may have closed the session while it was idle, and the others of the pool with it.
-                    database.Clear();
-                }
-            }
-
-            using var fresh = database.OpenConnection();
-            return Query(fresh, text, read, parameters);
+            return read();
         }
         catch (Exception exception) when (DatabaseAwayException.IsCauseOf(exception))
         {
@@ -112,24 +83,6 @@ internal sealed class MessageTable(NpgsqlDataSource database, Func<bool> isAway,
                 _begun.Remove(begun);
             }
         }
-    }
-
-    private static List<T> Query<T>(NpgsqlConnection connection, string text, Func<NpgsqlDataReader, T> read, ReadOnlySpan<long> parameters)
-    {
-        using var command = new NpgsqlCommand(text, connection);
-        foreach (var parameter in parameters)
-        {
-            command.Parameters.Add(new NpgsqlParameter<long> { TypedValue = parameter });
-        }
-
-        using var reader = command.ExecuteReader();
-        var rows = new List<T>();
-        while (reader.Read())
-        {
-            rows.Add(read(reader));
-        }
-
-        return rows;
     }
 
     /// <summary>

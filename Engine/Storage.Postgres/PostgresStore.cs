@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using Bayou.Records;
 using Bayou.Storage.Segments;
 using Npgsql;
@@ -16,9 +15,7 @@ public sealed class PostgresStore : ISiloStore
     /// <summary>One connection writes, one reads, and one removes obsolete rows.</summary>
     private const int FewestConnections = 3;
 
-    private static readonly TimeSpan WaitInterval = TimeSpan.FromMilliseconds(100);
-
-    private readonly NpgsqlDataSource _database;
+    private readonly IStoreDatabase _database;
     private readonly PostgresStoreOptions _options;
     private readonly Guid _claim;
     private readonly StoreWriter _writer;
@@ -39,9 +36,10 @@ public sealed class PostgresStore : ISiloStore
     private bool _isBlank;
     private bool _isStarted;
 
-    private PostgresStore(
-        NpgsqlDataSource database, PostgresStoreOptions options, ClaimedStore claimed, Guid claim, TimeProvider time, Action<Exception> fail,
-        Action<string> log)
+    /// <summary>Recovers the content of a store that was just claimed. Blocks.</summary>
+    internal PostgresStore(
+        IStoreDatabase database, IStoreThreads threads, PostgresStoreOptions options, ClaimedStore claimed, Guid claim, TimeProvider time,
+        Action<Exception> fail, Action<string> log)
     {
         _database = database;
         _options = options;
@@ -50,15 +48,15 @@ public sealed class PostgresStore : ISiloStore
         _tails = new TailCache(options.TailCacheBytes);
         var newest = new Dictionary<GroupId, ulong>();
         var committed = new CommittedBatches(newest, options.CommittedBytes);
-        _writer = new StoreWriter(new StoreConnection(database, (long)Identity.Epoch, claim), committed, time, fail, log)
+        _writer = new StoreWriter(database.Connection, threads, committed, time, fail, log)
         {
             NewestMessages = () => _logs.Select(static log => (log.Key, log.Value.Value.LastSequence)),
             Completed = OnCompleted,
             Committed = elapsed => JournalSynced?.Invoke(elapsed),
         };
         _messages = new MessageTable(database, () => _writer.IsAway, time);
-        _sweeper = new Sweeper(database);
-        Starts = [new SiloStart(Identity.Epoch, (ushort)RandomNumberGenerator.GetInt32(ushort.MaxValue + 1))];
+        _sweeper = new Sweeper(database, threads, log);
+        Starts = [new SiloStart(Identity.Epoch, (ushort)Chance.Random.Next(ushort.MaxValue + 1))];
 
         // Recovery may take a while, and other servers must see the owner's heartbeats meanwhile.
         _writer.Start();
@@ -80,7 +78,8 @@ public sealed class PostgresStore : ISiloStore
         _isBlank = Groups.Count == 0;
         if (_isBlank)
         {
-            RemoveRemains();
+            // The rows that an aborted import has left. No write may be queued before this is done, or it would remove those rows too.
+            _writer.Write([new RowChange.RemoveRemains()]);
         }
     }
 
@@ -153,7 +152,7 @@ public sealed class PostgresStore : ISiloStore
         ArgumentNullException.ThrowIfNull(options);
         try
         {
-            var claim = Guid.NewGuid();
+            var claim = Chance.NewGuid();
             var claimed = await ClaimAsync(options, watch, claim, time, cancellation);
 
             // The rest blocks, so it must not run on a thread that handles socket events: that thread would wait for itself.
@@ -285,20 +284,18 @@ public sealed class PostgresStore : ISiloStore
     {
         _isBlank = false;
         Identity = Identity with { Cluster = cluster };
-        _writer.Add(new StoreTask(Write: null, [new Statement("UPDATE Owner SET Cluster = $1", cluster)]));
+        _writer.Add(new StoreTask(Write: null, [new RowChange.JoinCluster(cluster)]));
     }
 
     /// <inheritdoc/>
     public void RequireLevel(int level)
     {
-        using var done = new ManualResetEventSlim();
-        _writer.Add(new StoreTask(Write: null, [new Statement("UPDATE Owner SET Level = greatest(Level, $1)", level)], done.Set));
-        done.Wait();
+        _writer.Write([new RowChange.RequireLevel(level)]);
         Level = Math.Max(level, Level);
     }
 
     /// <inheritdoc/>
-    public void ConfirmLosses() => _writer.Add(new StoreTask(Write: null, [new Statement("UPDATE ReplicatedGroup SET LostCount = 0 WHERE LostCount > 0")]));
+    public void ConfirmLosses() => _writer.Add(new StoreTask(Write: null, [new RowChange.ConfirmLosses()]));
 
     /// <inheritdoc/>
     public bool IsStalled(TimeSpan limit) => _writer.WritingFor > limit;
@@ -350,10 +347,10 @@ public sealed class PostgresStore : ISiloStore
     private static PostgresStore Open(
         PostgresStoreOptions options, ClaimedStore claimed, Guid claim, TimeProvider time, Action<Exception> fail, Action<string> log)
     {
-        var database = Connect(options);
+        var database = new StoreDatabase(Connect(options), (long)claimed.Identity.Epoch, claim);
         try
         {
-            return new PostgresStore(database, options, claimed, claim, time, fail, log);
+            return new PostgresStore(database, new StoreThreads(time), options, claimed, claim, time, fail, log);
         }
         catch
         {
@@ -389,33 +386,17 @@ public sealed class PostgresStore : ISiloStore
     private MessageRange MessagesOf(GroupId group) =>
         _logs.TryGetValue(group, out var log) ? log.Value.Messages : _recovered.GetValueOrDefault(group, MessageRange.Empty);
 
-    /// <summary>
-    /// Removes the rows that an aborted import has left. No write may be queued before that is done: a transaction inserts its rows first, so the truncation in
-    /// the same transaction would remove them.
-    /// </summary>
-    private void RemoveRemains()
+    private void Complete(IEnumerable<GroupId> dirty, IReadOnlyList<GroupRow> groups)
     {
-        using var done = new ManualResetEventSlim();
-        _writer.Add(new StoreTask(Write: null, [new Statement("TRUNCATE Entry, MessageBatch")], done.Set));
-        done.Wait();
-    }
-
-    private void Complete(IEnumerable<GroupId> dirty, IReadOnlyList<CheckedInGroup> groups)
-    {
-        var done = new ManualResetEventSlim();
-        _writer.Add(new StoreTask(Write: null, [.. groups.Select(static group => GroupRow.Put(group.Group, group.Messages))], done.Set));
-        while (!done.Wait(WaitInterval))
+        if (!_writer.Write([.. groups.Select(static group => new RowChange.PutGroup(group))], outlastsOutage: !_isStarted))
         {
-            if (IsAway && _isStarted)
-            {
-                // The checkpoint is written when the database is back. Nothing depends on it, and a stopping server must not wait for it.
-                return;
-            }
+            // The checkpoint is written when the database is back. Nothing depends on it, and a stopping server must not wait for it.
+            return;
         }
 
         foreach (var group in groups)
         {
-            _checkedIn[group.Group.Group] = group.Group.AppliedIndex;
+            _checkedIn[group.Group] = group.AppliedIndex;
         }
 
         foreach (var (group, log) in _logs.Where(static log => log.Value.Value.IsDeleted))
@@ -495,8 +476,8 @@ public sealed record PostgresStoreOptions
     public long TailCacheBytes { get; init; } = 64 << 20;
 }
 
-/// <summary>A task for the writer: a group's write or the store's own statements, and a callback for its completion.</summary>
-internal readonly record struct StoreTask(JournalWrite? Write, IReadOnlyList<Statement> Statements, Action? Done = null)
+/// <summary>A task for the writer: a group's write or the store's own changes, and a callback for its completion.</summary>
+internal readonly record struct StoreTask(JournalWrite? Write, IReadOnlyList<RowChange> Changes, Action? Done = null)
 {
     public void AddTo(StoreBatch batch)
     {
@@ -505,7 +486,7 @@ internal readonly record struct StoreTask(JournalWrite? Write, IReadOnlyList<Sta
             batch.Add(write);
         }
 
-        batch.Statements.AddRange(Statements);
+        batch.Changes.AddRange(Changes);
     }
 
     public void Complete()

@@ -14,19 +14,19 @@ internal sealed class StoreBatch(Dictionary<GroupId, ulong> newest, Dictionary<G
 
     public List<StoredEntry> Entries { get; } = [];
 
-    public List<Statement> Statements { get; } = [];
+    public List<RowChange> Changes { get; } = [];
 
     /// <summary>Bytes of entries.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Approximate size in memory.</summary>
-    public long Footprint => Bytes + Statements.Sum(static statement => statement.Footprint);
+    public long Footprint => Bytes + Changes.Sum(static change => change.Footprint);
 
     public void Clear()
     {
         Messages.Clear();
         Entries.Clear();
-        Statements.Clear();
+        Changes.Clear();
         Bytes = 0;
     }
 
@@ -36,7 +36,7 @@ internal sealed class StoreBatch(Dictionary<GroupId, ulong> newest, Dictionary<G
         var group = write.Group;
         if (write.GroupDeleted)
         {
-            Statements.Add(new("UPDATE ReplicatedGroup SET IsDeleted = true WHERE GroupId = $1", (long)group.Value));
+            Changes.Add(new RowChange.DeleteGroup(group));
             newest.Remove(group);
             votes.Remove(group);
             return;
@@ -45,14 +45,7 @@ internal sealed class StoreBatch(Dictionary<GroupId, ulong> newest, Dictionary<G
         if (write.Snapshot is { } snapshot)
         {
             var hardState = write.HardState ?? new StoredHardState(snapshot.Term, 0, snapshot.Index);
-            Statements.Add(GroupRow.Put(new GroupCheckpoint
-            {
-                Group = group,
-                HardState = hardState,
-                AppliedIndex = snapshot.Index,
-                AppliedTerm = snapshot.Term,
-                State = snapshot.State,
-            }, MessageRange.Empty));
+            Changes.Add(new RowChange.PutGroup(new GroupRow(group, hardState, snapshot.Index, snapshot.Term, snapshot.State, MessageRange.Empty)));
             newest[group] = snapshot.Index;
             votes[group] = (hardState.Term, hardState.Vote);
         }
@@ -79,9 +72,7 @@ internal sealed class StoreBatch(Dictionary<GroupId, ulong> newest, Dictionary<G
         }
 
         votes[group] = (state.Term, state.Vote);
-        Statements.Add(new(
-            "UPDATE ReplicatedGroup SET Term = $2, Vote = $3, CommitIndex = $4 WHERE GroupId = $1",
-            (long)group.Value, (long)state.Term, (long)state.Vote, (long)state.Commit));
+        Changes.Add(new RowChange.PutVote(group, state));
     }
 
     private void Add(GroupId group, in JournalEntry entry)

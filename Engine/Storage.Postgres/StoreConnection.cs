@@ -9,7 +9,7 @@ namespace Bayou.Storage.Postgres;
 /// The only connection that writes, fenced by the owner's row. Every transaction ends with an update of that row, which only the most recently attached
 /// connection can make. After a lost answer, attaching again therefore shows that the transaction either was committed or never will be.
 /// </summary>
-internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Guid claim) : IDisposable
+internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Guid claim) : IStoreConnection
 {
     /// <summary>Checks the claim as well as the epoch: a database that went back to an earlier state may have given the same epoch to another server.</summary>
     private const string Take = "UPDATE Owner SET Backend = pg_backend_pid() WHERE Epoch = $1 AND Claim = $2 RETURNING Batch";
@@ -131,10 +131,11 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     /// <summary>Writes everything in one transaction, which is durable on return.</summary>
     public void Commit(StoreBatch batch)
     {
+        var changes = batch.Changes.Select(static change => change.ToStatement());
         if (batch.Messages.Count + batch.Entries.Count <= FewRows)
         {
             // Statements sent together form one transaction, and need only one round trip.
-            Run([.. batch.Messages.Select(ToInsert), .. batch.Entries.Select(ToInsert), .. batch.Statements, Advance(batch.Number)]);
+            Run([.. batch.Messages.Select(ToInsert), .. batch.Entries.Select(ToInsert), .. changes, Advance(batch.Number)]);
             RequireCertainty();
             return;
         }
@@ -142,7 +143,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         using var transaction = _connection!.BeginTransaction();
         Copy(CopyMessages, batch.Messages, Write);
         Copy(CopyEntries, batch.Entries, Write);
-        Run([.. batch.Statements, Advance(batch.Number)]);
+        Run([.. changes, Advance(batch.Number)]);
         transaction.Commit();
         RequireCertainty();
     }

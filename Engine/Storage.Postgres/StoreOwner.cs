@@ -1,3 +1,4 @@
+using Bayou.Records;
 using Npgsql;
 
 namespace Bayou.Storage.Postgres;
@@ -58,7 +59,7 @@ internal static class StoreOwner
     public static async Task<ClaimedStore> ClaimAsync(
         NpgsqlDataSource database, StoreWatch watch, string server, Guid claim, int knownLevel, TimeProvider time, CancellationToken cancellation)
     {
-        await using var create = Command(database, Create, Guid.NewGuid(), Guid.Empty);
+        await using var create = Command(database, Create, Chance.NewGuid(), Guid.Empty);
         await create.ExecuteNonQueryAsync(cancellation);
         var start = time.GetTimestamp();
         while (!await watch.IsFreeAsync(cancellation))

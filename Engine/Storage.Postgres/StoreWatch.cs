@@ -17,26 +17,18 @@ public sealed class StoreWatch : IDisposable
     /// <summary>Time for an owner to reconnect after it has lost its connection, as when the database restarts.</summary>
     private static readonly TimeSpan Absence = TimeSpan.FromMilliseconds(400);
 
-    private const string Query = """
-        SELECT Epoch, Batch, Server, Backend = 0, pid IS NOT NULL,
-            coalesce(state, '') = 'active' AND wait_event_type IS DISTINCT FROM 'Client',
-            History NOT IN ('', DatabaseHistory()), current_setting('transaction_read_only')::boolean, coalesce(Claim::text, ''), Owner.tableoid
-        FROM Owner LEFT JOIN pg_stat_activity ON pid = Backend AND pid <> pg_backend_pid() AND application_name LIKE 'bayou%'
-        """;
-
     private readonly NpgsqlDataSource _database;
     private readonly TimeProvider _time;
     private readonly DatabaseOutage _outage;
-    private (long Epoch, long Batch)? _seen;
 
-    /// <summary>The row that was seen last, which outlasts an outage. Only the claim tells owners apart: after a restore, an epoch is given again.</summary>
-    private (long Epoch, long Batch, string Claim) _last;
+    /// <summary>The row that was seen last, which outlasts an outage; null before the first.</summary>
+    private OwnerRow? _last;
 
-    /// <summary>The id of the table that had this row, or 0. A restore creates new tables.</summary>
-    private uint _table;
+    /// <summary>Whether the database has answered ever since <see cref="_last"/> was read.</summary>
+    private bool _isInTouch;
 
     /// <summary>The highest row from which the database went back. The owner writes what is missing again, one transaction after the other.</summary>
-    private (long Epoch, long Batch, string Claim) _owed;
+    private OwnerRow? _owed;
 
     private long _seenAt;
     private long? _absentSince;
@@ -56,13 +48,13 @@ public sealed class StoreWatch : IDisposable
     internal bool HasStandby { get; }
 
     /// <summary>Epoch of the owner that was seen last.</summary>
-    internal long Epoch => _seen?.Epoch ?? 0;
+    internal long Epoch => _isInTouch ? _last!.Epoch : 0;
 
     /// <summary>Whether a restore was seen, and no owner has made up for it since. Messages may be missing then.</summary>
     internal bool IsRestored { get; private set; }
 
     /// <summary>Name that the owning server gives itself; empty if the store never had an owner.</summary>
-    public string Owner { get; private set; } = "";
+    public string Owner => _last?.Server ?? "";
 
     /// <summary>Checks once whether the store is free. Poll it: an owner's silence only shows over several calls.</summary>
     public async Task<bool> IsFreeAsync(CancellationToken cancellation = default)
@@ -75,20 +67,21 @@ public sealed class StoreWatch : IDisposable
                 return AwaitRestore();
             }
 
-            await using var command = _database.CreateCommand(Query);
+            await using var command = _database.CreateCommand(OwnerRow.Query);
             await using var reader = await command.ExecuteReaderAsync(cancellation);
             if (!await reader.ReadAsync(cancellation))
             {
                 return Owner.Length == 0 || AwaitRestore();
             }
 
-            if (reader.GetBoolean(7))
+            var row = OwnerRow.Read(reader);
+            if (row.OnlyReads)
             {
                 Lose(new IOException("it only reads, as a standby of another database does"));
                 return false;
             }
 
-            var isFree = Judge(reader);
+            var isFree = Judge(row);
             if (!isFree)
             {
                 // For a free store, the outage ends only once the store has been opened.
@@ -114,7 +107,7 @@ public sealed class StoreWatch : IDisposable
     /// <summary>Records a failure to use the database. Forgets the owner, and drops old sessions, since new ones may see a different state.</summary>
     internal void Lose(Exception reason)
     {
-        (_seen, _absentSince) = (null, null);
+        (_isInTouch, _absentSince) = (false, null);
         _database.Clear();
         _outage.Note(reason);
     }
@@ -133,37 +126,44 @@ public sealed class StoreWatch : IDisposable
         return false;
     }
 
-    private bool Judge(NpgsqlDataReader owner)
+    private bool Judge(OwnerRow row)
     {
-        var now = _time.GetTimestamp();
-        var seen = (owner.GetInt64(0), owner.GetInt64(1));
-        Owner = owner.GetString(2);
-
-        // A restore in one transaction shows no missing tables. The session of the dump may still be there, so only a write proves an owner after that.
-        var (claim, table) = (owner.GetString(8), owner.GetFieldValue<uint>(9));
-        var hasGoneBack = (_table != 0 && table != _table) || seen.CompareTo((_last.Epoch, _last.Batch - (_seen is null ? MaxLostBeats : 0))) < 0;
-        _owed = hasGoneBack && ((_last.Epoch, _last.Claim) != (_owed.Epoch, _owed.Claim) || _last.Batch > _owed.Batch) ? _last : _owed;
-        var isOwed = (seen.Item1, claim) == (_owed.Epoch, _owed.Claim) && seen.Item2 < _owed.Batch;
-        var hasWritten = _seen is { } before && seen.CompareTo(before) > 0 && !isOwed;
-        (_last, _table, IsRestored) = ((seen.Item1, seen.Item2, claim), table, hasGoneBack || (IsRestored && !(hasWritten && owner.GetBoolean(4))));
-        if (_seen?.Epoch != seen.Item1)
-        {
-            _absentSince = null;
-        }
+        var (now, before) = (_time.GetTimestamp(), _isInTouch ? _last : null);
+        NoteRestore(row);
+        (_last, _isInTouch) = (row, true);
 
         // While the database is running a statement of the owner, the owner's silence means nothing.
-        var isBusy = owner.GetBoolean(5);
-        if (_seen != seen || isBusy)
+        if (before is null || row.IsAfter(before) || before.IsAfter(row) || row.IsBusy)
         {
-            (_seen, _seenAt) = (seen, now);
+            _seenAt = now;
         }
 
-        _absentSince = owner.GetBoolean(4) ? null : _absentSince ?? now;
+        _absentSince = row.IsConnected ? null : before?.Epoch == row.Epoch ? _absentSince ?? now : now;
 
         // If the database may have lost commits, as after a failover or a restore, only the owner still has them, so it gets longer to reconnect.
-        var absence = owner.GetBoolean(6) || IsRestored ? Silence : Absence;
-        return !isBusy && ((owner.GetBoolean(3) && !IsRestored)
-            || (_absentSince is { } since && _time.GetElapsedTime(since, now) >= (HasStandby ? absence : TimeSpan.Zero))
+        var absence = !HasStandby ? TimeSpan.Zero : row.HasOtherHistory || IsRestored ? Silence : Absence;
+        return !row.IsBusy && ((row.IsReleased && !IsRestored)
+            || (_absentSince is { } since && _time.GetElapsedTime(since, now) >= absence)
             || _time.GetElapsedTime(_seenAt, now) >= Silence);
+    }
+
+    /// <summary>Compares a row with the last one. A restore in one transaction shows no missing tables, only a new table or a row that has gone back.</summary>
+    private void NoteRestore(OwnerRow row)
+    {
+        if (_last is not { } last)
+        {
+            return;
+        }
+
+        if (row.Table != last.Table || (last with { Batch = last.Batch - (_isInTouch ? 0 : MaxLostBeats) }).IsAfter(row))
+        {
+            IsRestored = true;
+            _owed = _owed?.IsAheadOf(last) == true ? _owed : last;
+        }
+        else if (_isInTouch && row.IsConnected && row.IsAfter(last) && _owed?.IsAheadOf(row) != true)
+        {
+            // The session of the dump may still be there, so only a write proves an owner.
+            IsRestored = false;
+        }
     }
 }

@@ -22,14 +22,15 @@ internal sealed class StoreWriter : IDisposable
     /// <summary>Longest wait for the writer at shutdown, so that an unresponsive database does not hold up the server.</summary>
     private static readonly TimeSpan LongestStop = TimeSpan.FromSeconds(5);
 
-    private readonly StoreConnection _connection;
+    private readonly IStoreConnection _connection;
+    private readonly IStoreThreads _threads;
     private readonly TimeProvider _time;
     private readonly Action<string> _log;
     private readonly CommittedBatches _committed;
     private readonly DatabaseOutage _outage;
     private readonly Queue<StoreTask> _waiting = new();
     private readonly List<StoreTask> _taken = [];
-    private readonly Thread _thread;
+    private readonly Func<bool> _hasWork;
     private readonly Lock _gate = new();
     private Action<Exception>? _fail;
     private StoreBatch _batch;
@@ -40,17 +41,19 @@ internal sealed class StoreWriter : IDisposable
     private volatile bool _isAway;
     private volatile bool _isFull;
     private TimeSpan _retryPause;
-    private bool _isStopping;
+    private volatile bool _isStopping;
+    private volatile bool _isRunning;
 
-    public StoreWriter(StoreConnection connection, CommittedBatches committed, TimeProvider time, Action<Exception> fail, Action<string> log)
+    public StoreWriter(
+        IStoreConnection connection, IStoreThreads threads, CommittedBatches committed, TimeProvider time, Action<Exception> fail, Action<string> log)
     {
-        _connection = connection;
+        (_connection, _threads) = (connection, threads);
         _committed = committed;
         _batch = committed.Begin();
         (_time, _fail, _log, _answeredAt) = (time, fail, log, time.GetTimestamp());
         _outage = new DatabaseOutage(
             reason => log($"PostgreSQL unreachable, publishes wait for it: {reason}"), () => log("PostgreSQL reachable again"));
-        _thread = new Thread(Run) { IsBackground = true, Name = "store" };
+        _hasWork = () => _isStopping || !IsIdle;
     }
 
     /// <summary>Called after each transaction with the bytes of its entries, and whether the handler may take its time.</summary>
@@ -85,7 +88,22 @@ internal sealed class StoreWriter : IDisposable
         }
     }
 
-    public void Start() => _thread.Start();
+    private bool IsIdle
+    {
+        get
+        {
+            lock (_waiting)
+            {
+                return _waiting.Count == 0;
+            }
+        }
+    }
+
+    public void Start()
+    {
+        _isRunning = true;
+        _threads.Start("store", Run);
+    }
 
     /// <summary>Reports that the store is lost to this server, only the first time. Any thread.</summary>
     public void Fail(Exception reason) => Interlocked.Exchange(ref _fail, null)?.Invoke(reason);
@@ -93,30 +111,38 @@ internal sealed class StoreWriter : IDisposable
     /// <summary>Queues a task, from any thread.</summary>
     public void Add(in StoreTask task)
     {
+        bool isFirst;
         lock (_waiting)
         {
             _waiting.Enqueue(task);
-            if (_waiting.Count == 1)
-            {
-                Monitor.Pulse(_waiting);
-            }
+            isFirst = _waiting.Count == 1;
         }
+
+        if (isFirst)
+        {
+            _threads.Wake();
+        }
+    }
+
+    /// <summary>Queues changes, and blocks until they are durable. False if it does not wait out an outage; they are then written after it.</summary>
+    public bool Write(IReadOnlyList<RowChange> changes, bool outlastsOutage = true)
+    {
+        var isDone = false;
+        Add(new StoreTask(Write: null, changes, () =>
+        {
+            Volatile.Write(ref isDone, true);
+            _threads.Wake();
+        }));
+        _threads.Wait(() => Volatile.Read(ref isDone) || (_isAway && !outlastsOutage), Timeout.InfiniteTimeSpan);
+        return Volatile.Read(ref isDone);
     }
 
     /// <summary>Writes what is queued, says that the store is free, and ends.</summary>
     public void Dispose()
     {
-        lock (_waiting)
-        {
-            _isStopping = true;
-            Monitor.Pulse(_waiting);
-        }
-
-        if (_thread.IsAlive)
-        {
-            _thread.Join(LongestStop);
-        }
-
+        _isStopping = true;
+        _threads.Wake();
+        _threads.Wait(() => !_isRunning, LongestStop);
         _connection.Dispose();
     }
 
@@ -144,19 +170,20 @@ internal sealed class StoreWriter : IDisposable
         {
             Fail(exception);
         }
+        finally
+        {
+            _isRunning = false;
+            _threads.Wake();
+        }
     }
 
     /// <summary>Takes the waiting tasks, up to the size of a batch, or none when a heartbeat is due; false once the writer is to stop.</summary>
     private bool Take()
     {
         _taken.Clear();
+        _threads.Wait(_hasWork, _isAway ? _retryPause : BeatInterval);
         lock (_waiting)
         {
-            if (_waiting.Count == 0 && !_isStopping)
-            {
-                Monitor.Wait(_waiting, _isAway ? _retryPause : BeatInterval);
-            }
-
             while (_batch.Bytes < MaxBatchBytes && _waiting.TryDequeue(out var task))
             {
                 _taken.Add(task);
@@ -186,13 +213,7 @@ internal sealed class StoreWriter : IDisposable
             task.Complete();
         }
 
-        bool isIdle;
-        lock (_waiting)
-        {
-            isIdle = _waiting.Count == 0;
-        }
-
-        var bytes = _batch.Bytes;
+        var (isIdle, bytes) = (IsIdle, _batch.Bytes);
         _committed.Add(_batch);
         _batch = _committed.Begin();
         Completed(bytes, isIdle || bytes <= SmallBatchBytes);
@@ -203,7 +224,7 @@ internal sealed class StoreWriter : IDisposable
     private bool TryCommit()
     {
         _batch.Number = ++_number;
-        while (!_isAway || !IsStopping)
+        while (!_isAway || !_isStopping)
         {
             try
             {
@@ -219,7 +240,7 @@ internal sealed class StoreWriter : IDisposable
             catch (Exception exception) when (DatabaseAwayException.IsCauseOf(exception))
             {
                 Leave(exception);
-                Thread.Sleep(_retryPause);
+                _threads.Wait(() => _isStopping, _retryPause);
             }
             catch (PostgresException)
             {
@@ -314,17 +335,6 @@ internal sealed class StoreWriter : IDisposable
         }
     }
 
-    private bool IsStopping
-    {
-        get
-        {
-            lock (_waiting)
-            {
-                return _isStopping;
-            }
-        }
-    }
-
     private void Leave(Exception exception)
     {
         _connection.RenewSessions();
@@ -333,6 +343,7 @@ internal sealed class StoreWriter : IDisposable
         _isAway = true;
         _retryPause = DatabaseAwayException.PauseAfter(exception);
         _outage.Note(exception);
+        _threads.Wake();
     }
 
     private void Return()

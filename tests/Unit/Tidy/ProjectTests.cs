@@ -103,7 +103,7 @@ public sealed partial class ProjectTests
         Assert.NotEmpty(projects);
         Assert.All(projects.Select(static path => Path.GetFileNameWithoutExtension(path)), static project =>
         {
-            string[] lists = project == "Storage.Postgres" ? ["BannedSymbols.Time.txt"] : ["BannedSymbols.Time.txt", "BannedSymbols.txt"];
+            string[] lists = ["BannedSymbols.Time.txt", "BannedSymbols.txt"];
             Assert.Contains("Microsoft.CodeAnalysis.BannedApiAnalyzers", Items(project, "PackageReference"));
             Assert.All(lists, list =>
                 Assert.Contains(Items(project, "AdditionalFiles"), named => FileSystemName.MatchesSimpleExpression(Path.GetFileName(named), list)));
