@@ -1,15 +1,19 @@
 using System.Net.Sockets;
+using Bayou.Records.Retries;
 using Npgsql;
 
 namespace Bayou.Storage.Postgres;
 
 /// <summary>The database does not answer, or cannot do its work for now. The exception's message reveals neither its address nor a password.</summary>
 internal sealed class DatabaseAwayException(Exception? innerException)
-    : UnreadableException($"The database is out of reach{(innerException is null ? "" : $": {innerException.Message}")}", innerException)
+    : UnreadableException($"The database is out of reach{(innerException is null ? "" : $": {innerException.Message}")}", innerException), IFailedCall
 {
     private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(100);
 
     private static readonly TimeSpan PauseAfterRefusal = TimeSpan.FromSeconds(1);
+
+    /// <summary>A read that has failed may be one step of many.</summary>
+    CallOutcome IFailedCall.Outcome => CallOutcome.Unknown;
 
     /// <summary>
     /// Whether a retry may help: the connection broke, or the database is stopping, starting, short of space or memory, or read-only for now. The same goes

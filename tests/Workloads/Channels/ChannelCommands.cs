@@ -8,6 +8,7 @@ namespace Bayou.Workloads.Channels;
 internal sealed class ChannelCommands(SiteOperator hands, Account account, List<Channel> channels, List<Subscriber> subscribers)
 {
     private const string Scratch = "scratch";
+    private const int MostMoveTries = 4;
 
     private Workload Workload => hands.Workload;
 
@@ -16,7 +17,7 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
         var channel = random.Pick(channels);
         var sequence = channel.Seen.Count == 0 ? 0 : random.Pick<long>([.. channel.Seen.Keys]);
         var subscriber = random.Pick(subscribers);
-        return random.Next(sequence == 0 ? 3 : 8) switch
+        return random.Next(sequence == 0 ? 3 : 10) switch
         {
             0 => RunAsync(random, random.Pick<string[]>(
                 ["channel", "list"], ["channel", "subscriptions"], ["channel", "subscriptions", "--state", "offline"], ["client", "list"],
@@ -27,7 +28,7 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
             3 => PurgeAsync(random, channel, sequence),
             4 => DeleteMessageAsync(random, channel, sequence),
             5 => ResendAsync(random, channel, sequence),
-            _ => ChangeDurableAsync(random, subscriber),
+            _ => ChangeDurableAsync(random, random.Pick(subscribers.FindAll(static one => one.Reader?.Wish.Durable is not null))),
         };
     }
 
@@ -110,11 +111,29 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
             return RunAsync(random, ["channel", "delete-durable", NameOf(channel), durable, "--force"], () => reader.Retire("its durable is deleted"));
         }
 
-        var to = random.Chance(0.3) ? 0 : random.Pick<long>([.. channel.Seen.Keys]);
-        return RunAsync(random, ["channel", "move-durable", NameOf(channel), durable, "--to", to == 0 ? "first" : $"{to}"], () =>
+        return MoveAsync(random, reader, channel, to: random.Chance(0.3) ? 0 : random.Pick<long>([.. channel.Seen.Keys]));
+    }
+
+    /// <summary>Repeats a move that has failed. It may have been stored meanwhile, and the repetition then finds nothing to do.</summary>
+    private async Task MoveAsync(Random random, Reader reader, Channel channel, long to)
+    {
+        var (world, askedAt) = (Workload.World, Workload.World.Now);
+        string[] line = ["channel", "move-durable", NameOf(channel), reader.Wish.Durable!, "--to", to == 0 ? "first" : $"{to}"];
+        for (var tries = 1; tries <= MostMoveTries; tries++)
+        {
+            if (await RunAsync(random, line, Excuse))
+            {
+                reader.ExpectAgain(to, askedAt);
+                return;
+            }
+
+            await world.WaitAsync(tries);
+        }
+
+        void Excuse()
         {
             reader.Rewind();
             channel.Below(to).Where(_ => to > 0).ToList().ForEach(message => reader.Excuse(message, "its durable is moved"));
-        });
+        }
     }
 }

@@ -13,6 +13,7 @@ public sealed class ChannelsWorkload(World world) : Workload(world)
     private readonly List<Subscriber> _subscribers = [];
     private Site _home = null!;
     private Account _account = null!;
+    private WildcardVisits? _visits;
     private bool _hasWildcards;
     private bool _replacesClients;
 
@@ -49,7 +50,9 @@ public sealed class ChannelsWorkload(World world) : Workload(world)
 
         if (_hasWildcards)
         {
-            AddReader(_channels.FindAll(static channel => channel.Rules.IsOpen), new StanSubscription(Pattern), Random.Chance(0.7), Random.Chance(0.3));
+            var open = _channels.FindAll(static channel => channel.Rules.IsOpen);
+            AddReader(open, new StanSubscription(Pattern), Random.Chance(0.7), Random.Chance(0.3));
+            _visits = new WildcardVisits(new SiteOperator(this, _home), _account, Pattern, open);
         }
 
         // A work queue keeps no message for a durable that comes later. A subscriber that never succeeds reports that itself.
@@ -64,7 +67,8 @@ public sealed class ChannelsWorkload(World world) : Workload(world)
         }
     }
 
-    public override Task RunAsync() => Task.WhenAll(Enumerable.Range(0, Random.Next(1, 3)).Select(_ => PublishAsync()).Append(DisturbAsync()));
+    public override Task RunAsync() =>
+        Task.WhenAll([.. Enumerable.Range(0, Random.Next(1, 3)).Select(_ => PublishAsync()), DisturbAsync(), _visits?.RunAsync() ?? Task.CompletedTask]);
 
     public override async Task SettleAsync()
     {
@@ -83,6 +87,8 @@ public sealed class ChannelsWorkload(World world) : Workload(world)
             }
         }
 
+        await Task.WhenAll(_channels.SelectMany(static channel => channel.Readers).Distinct().Select(static reader => reader.CheckMovesAsync()));
+        await (_visits?.CheckAsync() ?? Task.CompletedTask);
         await CheckDuplicateAsync(publisher);
     }
 

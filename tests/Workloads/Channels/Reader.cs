@@ -25,6 +25,8 @@ internal sealed class Reader
     private readonly HashSet<Message> _done = [];
     private readonly Dictionary<Message, TimeSpan> _firstLetterAt = [];
     private readonly OrderedDictionary<Message, TimeSpan> _lastAckAt = [];
+    private readonly Dictionary<Message, TimeSpan> _seenAt = [];
+    private readonly List<Message> _owedAgain = [];
 
     public Reader(World world, Account account, string name, List<Channel> channels, StanSubscription wish, string? way)
     {
@@ -105,6 +107,7 @@ internal sealed class Reader
     public void Excuse(Message message, string reason)
     {
         _done.Add(message);
+        _owedAgain.RemoveAll(owed => owed == message);
         Owed.Excuse(message, reason);
     }
 
@@ -112,13 +115,39 @@ internal sealed class Reader
     public void Rewind()
     {
         MayRewind = true;
+        _owedAgain.Clear();
         Channels.ForEach(channel => channel.Messages.ForEach(Owed.Allow));
+    }
+
+    /// <summary>
+    /// Owes again what a confirmed move has put ahead of it and what has not come since the move was first asked for. A later move may take that back.
+    /// </summary>
+    public void ExpectAgain(long from, TimeSpan askedAt)
+    {
+        var channel = Channels[0];
+        foreach (var (_, message) in channel.Seen.Where(seen => seen.Key >= from && _seenAt.GetValueOrDefault(seen.Value) < askedAt))
+        {
+            if (channel.Rules.IsOpen && RetiredAt is null && !channel.Excused.ContainsKey(message))
+            {
+                _owedAgain.Add(message);
+            }
+        }
+    }
+
+    /// <summary>Waits for the messages of <see cref="ExpectAgain"/>.</summary>
+    public async Task CheckMovesAsync()
+    {
+        if (!await _world.EventuallyAsync(() => Task.FromResult(_owedAgain.Count == 0)))
+        {
+            Owed.Report("does not follow its move", _owedAgain[0]);
+        }
     }
 
     /// <summary>Ends all its debts. Later messages may still come, since a request that deletes it may fail.</summary>
     public void Retire(string reason)
     {
         RetiredAt ??= _world.Now;
+        _owedAgain.Clear();
         Owed.Invited.Where(message => !Owed.IsFinished(message)).ToList().ForEach(message => Excuse(message, reason));
     }
 
@@ -133,6 +162,8 @@ internal sealed class Reader
 
         message.Note(subscriber, $"sees it {delivery}");
         _lastAckAt.Remove(message);
+        _seenAt[message] = _world.Now;
+        _owedAgain.RemoveAll(owed => owed == message);
 
         // A first delivery may come after its repetition, but there are no two first ones.
         if (!delivery.IsRedelivered && !_unflagged.Add((channel.Name, delivery.Sequence)) && !MayRewind)

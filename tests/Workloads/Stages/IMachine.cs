@@ -14,6 +14,9 @@ public interface IMachine
     /// <summary>Directory for <c>store_dir</c>.</summary>
     string StoreDirectory { get; }
 
+    /// <summary>A database for its store, where the stage offers <see cref="StageFault.Database"/>.</summary>
+    IDatabase Database { get; }
+
     /// <summary>Text of its configuration file, which a start, a reload and <see cref="RunHereAsync"/> read.</summary>
     string Configuration { get; set; }
 

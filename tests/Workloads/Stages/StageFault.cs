@@ -9,4 +9,7 @@ public enum StageFault
 
     /// <summary>Cuts, resets and delays between machines, and faults of grain calls.</summary>
     Network,
+
+    /// <summary>Stores in a database, and its outages.</summary>
+    Database,
 }

@@ -38,6 +38,8 @@ internal sealed class ProcessMachine : IMachine
 
     public string StoreDirectory { get; }
 
+    public IDatabase Database => throw ProcessStage.NotOffered(StageFault.Database);
+
     public string Configuration
     {
         get;

@@ -6,6 +6,7 @@ using Bayou.Storage;
 using Bayou.Workloads;
 using Bayou.Workloads.Stages;
 using Bayou.Worlds.Simulated.Commands;
+using Bayou.Worlds.Simulated.Databases;
 
 namespace Bayou.Worlds.Simulated;
 
@@ -45,6 +46,10 @@ internal sealed class SimulatedMachine : IMachine
     public string Host => $"{Name}.test";
 
     public string StoreDirectory => $"/simulated/{Name}/store";
+
+    public SimulatedDatabase SimulatedDatabase => field ??= new(Stage, Name);
+
+    public IDatabase Database => SimulatedDatabase;
 
     public string ConfigurationPath => $"/simulated/{Name}/server.conf";
 

@@ -3,6 +3,7 @@ using Bayou.Gateway.JetStream;
 using Bayou.Gateway.Pages.Streaming;
 using Bayou.Gateway.Stan;
 using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Grains.Interfaces;
 using Bayou.Grains.Replicas;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
@@ -10,6 +11,7 @@ using Bayou.Hosting.Embedded;
 using Bayou.Hosting.Logging;
 using Bayou.Hosting.Reloading;
 using Bayou.Hosting.Stores;
+using Bayou.Postgres;
 using Bayou.Records.Network;
 using Bayou.Replication;
 using Bayou.Silo;
@@ -18,6 +20,7 @@ using Bayou.Simulation.Engine;
 using Bayou.Simulation.Run;
 using Bayou.Storage;
 using Bayou.Workloads;
+using Bayou.Worlds.Simulated.Databases;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -105,7 +108,17 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
 
     void IReplicaScheduler.Schedule(IThreadPoolWorkItem worker) => ThreadPool.UnsafeQueueUserWorkItem(worker, preferLocal: false);
 
-    void IReplicaScheduler.StartJournal(ISiloStore store) => _work.DriveJournal((SiloStore)store);
+    void IReplicaScheduler.StartJournal(ISiloStore store)
+    {
+        if (store.Files is { } files)
+        {
+            _work.DriveJournal(files);
+        }
+        else
+        {
+            store.Start();
+        }
+    }
 
     void IReplicaScheduler.RunLong(Func<Task> job) => _work.RunLong(job);
 
@@ -126,6 +139,7 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         ReadFile = path => path == _machine.ConfigurationPath ? _machine.Configuration : throw new FileNotFoundException(null, path),
         HasFile = path => path == _machine.ConfigurationPath,
         HasDirectory = static _ => false,
+        Databases = PostgresDriver.Instance,
         ResolveHost = host => _machine.Stage.Internet.FindAddresses(host).FirstOrDefault(),
     });
 
@@ -144,6 +158,13 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
             return;
         }
 
+        if (options.Streaming.Store == StoreKind.Sql)
+        {
+            var notes = new OperatorNotes();
+            DatabaseClient.Open(_machine, Process, _time, Fail, notes.Add, store => Build(loaded, options, store, notes));
+            return;
+        }
+
         var (place, disk) = (new DirectoryLocation(options, Files), _machine.Disk.Mount(static time => BlockingLane.Running?.Wait(time)));
         Process.Ended += disk.Detach;
         _work.RunBlocking(() =>
@@ -153,10 +174,10 @@ internal sealed class SimulatedServer : IReplicaScheduler, ILogTarget
         });
     }
 
-    private void Build(LoadResult loaded, ServerOptions options, SiloStore? store, OperatorNotes? notes)
+    private void Build(LoadResult loaded, ServerOptions options, ISiloStore? store, OperatorNotes? notes)
     {
         var source = new ConfigSource(options, Files, Load);
-        ServerFeature[] features = [new("Simulation", Adopt, NotePages), _machine.Stage.Orleans.FeatureFor(_machine.Ip, Process)];
+        ServerFeature[] features = [new("Simulation", Adopt, NotePages), PostgresDriver.Feature, _machine.Stage.Orleans.FeatureFor(_machine.Ip, Process)];
         features = _machine.Stage.FaultOf is { } faultOf ? [.. features, faultOf(_machine.Name)] : features;
         options = options with
         {

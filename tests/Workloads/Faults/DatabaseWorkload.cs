@@ -1,0 +1,84 @@
+using System.Text.Json.Nodes;
+using Bayou.Workloads.Sites;
+using Bayou.Workloads.Stages;
+
+namespace Bayou.Workloads.Faults;
+
+/// <summary>
+/// Puts the stores of single servers into PostgreSQL, and takes that away for a while. A request can then fail although it is stored later, with no change of
+/// server. At times the server ends in the middle of an outage.
+/// </summary>
+public sealed class DatabaseWorkload(World world) : Workload(world)
+{
+    private readonly List<Server> _servers = [];
+
+    public override bool Fits => World.Stage.Offers(StageFault.Database) && World.Options is { IsSoak: false, Trucks: 0 } && Singles.Count > 0;
+
+    private List<Server> Singles => [.. World.Sites.Where(static site => site.Processes.Count == 1).Select(static site => site.Processes[0])];
+
+    public override void Configure()
+    {
+        var first = Random.Pick(Singles);
+        _servers.AddRange(Singles.Where(server => server == first || Random.Chance(0.7)));
+        foreach (var server in _servers)
+        {
+            // Not for its site, whose backups are restored into files.
+            var streaming = server.Settings.Block("streaming");
+            (streaming["store"], streaming["sql"]) = ("sql", new JsonObject { ["driver"] = "postgres", ["source"] = server.Machine.Database.Source });
+        }
+
+        Tell($"has the stores of {string.Join(", ", _servers)}");
+    }
+
+    public override async Task RunAsync()
+    {
+        // Each outage has its own numbers, so that leaving one out changes none of the rest.
+        var (running, pause) = (new List<Task>(), Random.Pick(2, 4, 8));
+        while (await PauseAsync(pause))
+        {
+            running.Add(HitAsync(Random.Pick(_servers), new Random(Random.Next())));
+        }
+
+        await Task.WhenAll(running);
+    }
+
+    private async Task HitAsync(Server server, Random random)
+    {
+        var (fault, isAimed, outage) = (random.Pick(Enum.GetValues<DatabaseFault>()), random.Chance(0.7), DrawOutage(random));
+        var end = random.Chance(0.2) ? random.Pick("kills", "stops") : null;
+        if (server.IsHeld || server.Site.SparedUntil > World.Now
+            || !Step($"makes the database of {server} {fault} for {outage.TotalSeconds:F2} s{(isAimed ? " from a rare write on" : "")}") || !server.TryHold())
+        {
+            return;
+        }
+
+        var database = server.Machine.Database;
+        if (isAimed)
+        {
+            var begun = database.FailAtRareWriteAsync(fault);
+            await Task.WhenAny(begun, World.WaitAsync(TimeSpan.FromSeconds(5 * World.Slowness), World.StormEnded));
+        }
+
+        Tell($"the outage at {server} has begun");
+        Ledger.Count("faults: of a database");
+        database.Fail(fault);
+        if (end is not null)
+        {
+            var before = outage * random.NextDouble();
+            await World.WaitAsync(before, World.StormEnded);
+            Tell($"{end} {server}");
+            await (end == "kills" ? server.Machine.KillAsync() : server.Machine.StopAsync());
+            server.Start();
+            outage -= before;
+        }
+
+        await World.WaitAsync(outage, World.StormEnded);
+        database.Recover();
+        server.Release();
+    }
+
+    /// <summary>Shorter than the server's own retries, longer than those and a timeout of the driver, or longer than every window.</summary>
+    private TimeSpan DrawOutage(Random random) => World.Slowness > 1 && random.Chance(0.2) ? random.Seconds(60, 150)
+        : random.Chance(0.5) ? random.Seconds(0.05, 3)
+        : TimeSpan.FromSeconds(3 + (random.NextDouble() * 14));
+}
