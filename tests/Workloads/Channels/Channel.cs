@@ -38,6 +38,9 @@ internal sealed class Channel(World world, Account account, string name, Channel
     /// <summary>Messages that the operator may have stored a second time.</summary>
     public HashSet<Message> Resent { get; } = [];
 
+    /// <summary>Whether the operator keeps publishers away. New messages would hide that a delivery has missed a change.</summary>
+    public bool IsQuiet { get; set; }
+
     public int KeyOf(Message message) => rules.OrderBy == "json:key" ? message.Payload.Length % 4 : 0;
 
     /// <summary>The payload to publish: a ledger's own is no JSON, which a key needs.</summary>

@@ -119,16 +119,19 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
     {
         var (world, askedAt) = (Workload.World, Workload.World.Now);
         string[] line = ["channel", "move-durable", NameOf(channel), reader.Wish.Durable!, "--to", to == 0 ? "first" : $"{to}"];
+        channel.IsQuiet = random.Chance(0.6);
         for (var tries = 1; tries <= MostMoveTries; tries++)
         {
             if (await RunAsync(random, line, Excuse))
             {
                 reader.ExpectAgain(to, askedAt);
-                return;
+                break;
             }
 
             await world.WaitAsync(tries);
         }
+
+        channel.IsQuiet = false;
 
         void Excuse()
         {

@@ -137,6 +137,11 @@ public sealed class ChannelsWorkload(World world) : Workload(world)
         while (await PauseAsync(0.4))
         {
             var channel = _channels[Random.Next(World.Now < lateFrom ? 2 : _channels.Count)];
+            if (channel.IsQuiet)
+            {
+                continue;
+            }
+
             await publisher.OpenAsync();
             var burst = Enumerable.Range(0, Random.Chance(0.05) ? Random.Next(2, 20) : 1).Select(_ => Random.Size(1, Random.Chance(0.02) ? 50_000 : 2000));
             await Task.WhenAll(burst.Select(size => PublishAsync(publisher, channel, size)));

@@ -30,24 +30,20 @@ public sealed class DatabaseWorkload(World world) : Workload(world)
         Tell($"has the stores of {string.Join(", ", _servers)}");
     }
 
-    public override async Task RunAsync()
+    public override Task RunAsync() => Task.WhenAll(_servers.Select(async server =>
     {
-        // Each outage has its own numbers, so that leaving one out changes none of the rest.
-        var (running, pause) = (new List<Task>(), Random.Pick(2, 4, 8));
-        while (await PauseAsync(pause))
+        // Each outage has its own numbers, so that leaving one out changes little of the rest.
+        for (var pause = Random.Pick(1, 2, 5); await PauseAsync(pause);)
         {
-            running.Add(HitAsync(Random.Pick(_servers), new Random(Random.Next())));
+            await HitAsync(server, new Random(Random.Next()));
         }
-
-        await Task.WhenAll(running);
-    }
+    }));
 
     private async Task HitAsync(Server server, Random random)
     {
-        var (fault, isAimed, outage) = (random.Pick(Enum.GetValues<DatabaseFault>()), random.Chance(0.7), DrawOutage(random));
+        var (fault, isAimed, outage) = (random.Pick(Enum.GetValues<DatabaseFault>()), random.Chance(0.8), DrawOutage(random));
         var end = random.Chance(0.2) ? random.Pick("kills", "stops") : null;
-        if (server.IsHeld || server.Site.SparedUntil > World.Now
-            || !Step($"makes the database of {server} {fault} for {outage.TotalSeconds:F2} s{(isAimed ? " from a rare write on" : "")}") || !server.TryHold())
+        if (!IsFree(server) || !Step($"makes the database of {server} {fault} for {outage.TotalSeconds:F2} s{(isAimed ? " from a rare write on" : "")}"))
         {
             return;
         }
@@ -55,8 +51,13 @@ public sealed class DatabaseWorkload(World world) : Workload(world)
         var database = server.Machine.Database;
         if (isAimed)
         {
-            var begun = database.FailAtRareWriteAsync(fault);
-            await Task.WhenAny(begun, World.WaitAsync(TimeSpan.FromSeconds(5 * World.Slowness), World.StormEnded));
+            await Task.WhenAny(database.FailAtRareWriteAsync(fault), World.WaitAsync(TimeSpan.FromSeconds(10 * World.Slowness), World.StormEnded));
+        }
+
+        if (!IsFree(server) || !server.TryHold())
+        {
+            database.Recover();
+            return;
         }
 
         Tell($"the outage at {server} has begun");
@@ -76,6 +77,8 @@ public sealed class DatabaseWorkload(World world) : Workload(world)
         database.Recover();
         server.Release();
     }
+
+    private bool IsFree(Server server) => !server.IsHeld && server.Site.SparedUntil <= World.Now;
 
     /// <summary>Shorter than the server's own retries, longer than those and a timeout of the driver, or longer than every window.</summary>
     private TimeSpan DrawOutage(Random random) => World.Slowness > 1 && random.Chance(0.2) ? random.Seconds(60, 150)

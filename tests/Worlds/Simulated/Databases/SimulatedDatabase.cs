@@ -8,8 +8,8 @@ namespace Bayou.Worlds.Simulated.Databases;
 /// <summary>The database of a machine: its tables, and its outage.</summary>
 internal sealed class SimulatedDatabase(SimulatedStage stage, string name) : IDatabase
 {
-    /// <summary>How often each kind of entry was written. A command begins with the tag of its one field.</summary>
-    private readonly Dictionary<(bool IsMetadata, byte Tag), int> _kinds = [];
+    /// <summary>How often each mixture of commands was written in one transaction. A command begins with the tag of its one field.</summary>
+    private readonly Dictionary<string, int> _mixtures = [];
 
     private (DatabaseFault Fault, TaskCompletionSource Begun)? _aim;
 
@@ -39,18 +39,16 @@ internal sealed class SimulatedDatabase(SimulatedStage stage, string name) : IDa
         Recovered?.Invoke();
     }
 
-    /// <summary>Counts the entries of a transaction that has just been sent, which may begin an outage.</summary>
+    /// <summary>Counts a transaction that has just been sent, which may begin an outage.</summary>
     public void Notice(StoreBatch batch)
     {
-        foreach (var kind in batch.Entries.Where(static row => !row.Entry.Data.IsEmpty)
-            .Select(static row => (row.Group == GroupId.Metadata, row.Entry.Data.Span[0])).Distinct())
+        var mixture = string.Join(' ', batch.Entries.Where(static row => !row.Entry.Data.IsEmpty)
+            .Select(static row => row.Entry.Data.Span[0] * (row.Group == GroupId.Metadata ? -1 : 1)).Distinct().Order());
+        var count = _mixtures[mixture] = _mixtures.GetValueOrDefault(mixture) + 1;
+        if (_aim is var (fault, begun) && Random.Chance(Math.Pow(2.0 / (count + 1), 2)))
         {
-            var count = _kinds[kind] = _kinds.GetValueOrDefault(kind) + 1;
-            if (_aim is var (fault, begun) && Random.Chance(2.0 / (count + 2)))
-            {
-                Fail(fault);
-                stage.Tell(begun.SetResult);
-            }
+            Fail(fault);
+            stage.Tell(begun.SetResult);
         }
     }
 }
