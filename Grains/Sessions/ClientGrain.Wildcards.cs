@@ -105,7 +105,7 @@ public sealed partial class ClientGrain
 
             try
             {
-                await LeaveAsync(wildcard, request.Remove);
+                await LeaveAsync(wildcard, request.Remove, endsRow: request.Remove);
                 return null;
             }
             catch (Exception) when (!_deactivated.IsCancellationRequested)
@@ -175,14 +175,14 @@ public sealed partial class ClientGrain
 
     /// <summary>
     /// Subscribes on all existing channels that match, or on none if one of them refuses; null, or the error text for the client. Work queues do not count the
-    /// subscription until it is noted as begun, and a new durable gets its row only just before that, so that a refusal leaves nothing behind.
+    /// subscription until it is noted as begun, and a new durable gets its row only after that, when no failure undoes it on its channels any more.
     /// </summary>
     private async Task<string?> BeginAsync(WildcardSubscription wildcard, Func<bool> isLate)
     {
         var joined = await JoinAsync(wildcard);
         var error = joined.Refusals.Count == 0 ? null : joined.Refusals[0].Error;
         var newDurable = IsWanted() && wildcard.DurableKey is { } durable && await durables.ResumeAsync(durable) is null ? durable : null;
-        if (newDurable is not null && !await durables.TryBeginAsync(newDurable, wildcard.BegunAt))
+        if (newDurable is not null && !await durables.TryMakeRoomAsync())
         {
             error = Refusals.TooManySubscriptions;
         }
@@ -192,17 +192,17 @@ public sealed partial class ClientGrain
             await NoteAsync(wildcard, joined);
         }
 
+        if (IsWanted() && newDurable is not null)
+        {
+            await durables.BeginAsync(newDurable, wildcard.BegunAt);
+        }
+
         if (IsWanted())
         {
             return null;
         }
 
-        await LeaveAsync(wildcard, remove: false);
-        if (newDurable is not null)
-        {
-            await durables.EndAsync(newDurable);
-        }
-
+        await LeaveAsync(wildcard, remove: false, endsRow: newDurable is not null);
         return error ?? throw RequestDeadline.Expired();
 
         bool IsWanted() => error is null && !isLate();
@@ -249,16 +249,22 @@ public sealed partial class ClientGrain
         return member.Error;
     }
 
-    /// <summary>Ends a subscription.</summary>
-    private async Task LeaveAsync(WildcardSubscription wildcard, bool remove)
+    /// <summary>Ends a subscription. The row of its durable goes first: left behind by a failure, it would hold up every new work queue for good.</summary>
+    private async Task LeaveAsync(WildcardSubscription wildcard, bool remove, bool endsRow = false)
     {
+        if (endsRow)
+        {
+            await durables.EndAsync(wildcard);
+        }
+
         await LeaveChannelsAsync(wildcard, remove);
         _untold.Remove(wildcard.Request.AckSecret);
         State.Wildcards.Remove(wildcard.Request.AckSecret);
         await SaveAsync(hasChanged: true);
-        if (remove && wildcard.DurableKey is { } durable)
+        if (endsRow && wildcard.IsQueueGroup)
         {
-            await durables.EndAsync(durable);
+            // Members that leave at the same time have each seen the other.
+            await durables.EndAsync(wildcard);
         }
     }
 

@@ -52,30 +52,21 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
         return begunAt;
     }
 
-    /// <summary>Records a new durable; false if too many are in use.</summary>
-    public async Task<bool> TryBeginAsync(string durable, ulong newest)
-    {
-        if (!await TryMakeRoomAsync())
-        {
-            return false;
-        }
+    /// <summary>Records a new durable. If another member of its queue group was faster, that row stays, and holds nearly the same values.</summary>
+    public Task BeginAsync(string durable, ulong newest) => host.Metadata.PutRowAsync(RowPrefix + durable, expectedVersion: 0, ValueOf(newest, Today));
 
-        // If another member of the queue group was faster, its row stays, and holds nearly the same values.
-        await host.Metadata.PutRowAsync(RowPrefix + durable, expectedVersion: 0, ValueOf(newest, Today));
-        return true;
-    }
-
-    /// <summary>Forgets a durable that was unsubscribed, unless another member of its queue group still uses it.</summary>
-    public async Task EndAsync(string durable)
+    /// <summary>Forgets the durable of a subscription that is being removed, unless another member of its queue group still uses it.</summary>
+    public async Task EndAsync(WildcardSubscription leaving)
     {
-        if (await host.Metadata.ReadRowAsync(RowPrefix + durable) is { } row && !(await ListUsedAsync()).Contains(durable))
+        if (leaving.DurableKey is { } durable && await host.Metadata.ReadRowAsync(RowPrefix + durable) is { } row
+            && !(await ListUsedAsync(except: leaving)).Contains(durable))
         {
             await host.Metadata.RemoveRowAsync(RowPrefix + durable, row.Version);
         }
     }
 
     /// <summary>At the limit, removes the durable that has been offline longest; false if all are in use.</summary>
-    private async Task<bool> TryMakeRoomAsync()
+    public async Task<bool> TryMakeRoomAsync()
     {
         var rows = await host.Metadata.ListRowsAsync(RowPrefix);
         if (rows.Count < MaxCount)
@@ -95,9 +86,11 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
         return true;
     }
 
-    private async Task<HashSet<string>> ListUsedAsync() =>
-        [.. (await sessions.ListAsync()).Values.SelectMany(static session => session.Wildcards.Values).Select(static wildcard => wildcard.DurableKey)
-            .OfType<string>()];
+    private async Task<HashSet<string>> ListUsedAsync(WildcardSubscription? except = null) =>
+    [
+        .. (await sessions.ListAsync()).Values.SelectMany(static session => session.Wildcards.Values)
+            .Where(wildcard => wildcard.Request.AckSecret != except?.Request.AckSecret).Select(static wildcard => wildcard.DurableKey).OfType<string>(),
+    ];
 
     private static long DayOf(DateTimeOffset moment) => moment.ToUnixTimeSeconds() / (24 * 60 * 60);
 
