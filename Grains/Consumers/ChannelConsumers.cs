@@ -600,6 +600,12 @@ internal sealed partial class ChannelConsumers(
         List<ulong> taken = [];
         try
         {
+            if (!await delivery.TryOweLettersAsync(settings))
+            {
+                return new ConsumerChange(
+                    ConsumerOutcome.Unavailable, Reason: $"the stream {settings.DeadLetters} cannot be searched for the letters of waiting keys now");
+            }
+
             if (hasOtherFilter)
             {
                 if (await delivery.HoldAsync(settings.Filters) is { } reason)
@@ -629,18 +635,12 @@ internal sealed partial class ChannelConsumers(
 
         if (restarts)
         {
-            var hasOtherLetters = settings.DeadLetters != delivery.Settings.DeadLetters;
             var isLogWhole = await delivery.HandOverAsync(settings);
             Table.Remove(settings.Name);
             delivery = await FindAsync(settings.Name) ?? throw ProposalQueue.NotLeader(leader: null);
             if (isLogWhole)
             {
                 delivery.TrustLog();
-            }
-
-            if (hasOtherLetters && settings.KeyWaits)
-            {
-                delivery.DoubtParked();
             }
 
             delivery.QueueTakenJobs(taken);

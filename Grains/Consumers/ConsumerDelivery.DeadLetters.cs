@@ -30,9 +30,6 @@ internal sealed partial class ConsumerDelivery
     private bool _isStoring;
     private string? _refusal;
 
-    /// <summary>Whether the letters of parked messages are to be looked for although their keys go on waiting.</summary>
-    private bool _doubtsParked;
-
     /// <summary>The next try begins behind this message, so that refused letters hold up no later ones.</summary>
     private ulong _triedTo;
     private long _skippedLetters;
@@ -66,8 +63,32 @@ internal sealed partial class ConsumerDelivery
             ? $"keys wait for dead letters in the stream {Settings.DeadLetters}; send those again or drop them before another stream is named"
             : null));
 
-    /// <summary>Says that the stream for letters has changed, so that it gets those of waiting keys which it lacks.</summary>
-    public void DoubtParked() => Executor.Post(() => (_doubtsParked, _hasNewLetters) = (true, true));
+    /// <summary>
+    /// Before settings name another stream for letters: has the log say which letters of waiting keys that stream lacks, since a leader that finds the new
+    /// settings looks for none. False if the stream cannot be searched now.
+    /// </summary>
+    public Task<bool> TryOweLettersAsync(ConsumerSettings changed) => Executor.RunAsync(async () =>
+    {
+        if (changed is not { KeyWaits: true, DeadLetters.Length: > 0 } || changed.DeadLetters == Settings.DeadLetters
+            || !_plan.Failed.GivenUp.Any(_plan.Failed.IsParked))
+        {
+            return true;
+        }
+
+        var round = SettleAfterAsync(_letterWork);
+        _letterWork = round;
+        var isSettled = await round;
+        _hasNewLetters = true;
+        await RequireReportAsync();
+        return isSettled;
+
+        async Task<bool> SettleAfterAsync(Task previous)
+        {
+            await Task.WhenAny(previous);
+            RequireRunning();
+            return await SettleParkedAsync(_plan, changed);
+        }
+    });
 
     /// <summary>Ends the original of a dead letter if its key waits, so that the key goes on. Completes when that is in the log.</summary>
     public Task<bool> UnparkAsync(ulong sequence, long timestamp) => Executor.RunAsync(async () =>
@@ -247,7 +268,7 @@ internal sealed partial class ConsumerDelivery
         try
         {
             var backoff = LetterPauses();
-            while (!IsStopped && (_doubtsParked || Unstored.Any()))
+            while (!IsStopped && Unstored.Any())
             {
                 _newLetter = new TaskCompletionSource();
                 var round = StoreAfterAsync(_letterWork);
@@ -283,9 +304,9 @@ internal sealed partial class ConsumerDelivery
         }
 
         var failed = plan.Failed;
-        if (_doubtsParked || due.Exists(failed.IsParked))
+        if (due.Exists(failed.IsParked))
         {
-            return await SettleParkedAsync(plan);
+            return await SettleParkedAsync(plan, Settings);
         }
 
         // A letter would take a job from the consumer that has its subject now, or from a worker of the one that had it.
@@ -310,7 +331,7 @@ internal sealed partial class ConsumerDelivery
             return hasKeptLetters;
         }
 
-        NoteRefusal(outcome);
+        NoteRefusal(Settings, outcome);
         var goesOn = (outcome.Refused == 0 && !areSomeInHand) || (outcome.Refusal is not null && TrySkipLetters(due));
         _triedTo = goesOn ? 0 : triedTo;
         Wake();
@@ -321,17 +342,17 @@ internal sealed partial class ConsumerDelivery
     /// Looks for the letters of the parked messages, since a limit or a purge may have taken them while their keys waited. A message without one is owed a
     /// new one, and only the others may end. False if a pause is to follow.
     /// </summary>
-    private async Task<bool> SettleParkedAsync(ConsumerPlan plan)
+    private async Task<bool> SettleParkedAsync(ConsumerPlan plan, ConsumerSettings settings)
     {
         var failed = plan.Failed;
         var parked = failed.GivenUp.Where(failed.IsParked).ToList();
-        var found = await Letters!.SearchAsync(Settings, parked);
+        var found = await Letters!.SearchAsync(settings, parked);
         if (IsStopped || plan != _plan || _isHeld)
         {
             return false;
         }
 
-        NoteRefusal(found);
+        NoteRefusal(settings, found);
         List<ulong> settled = [.. found.Stored, .. found.Gone];
         settled.ForEach(ParkOrEnd);
         Wake();
@@ -354,7 +375,6 @@ internal sealed partial class ConsumerDelivery
         }
 
         missing.FindAll(failed.IsParked).ForEach(failed.Unpark);
-        _doubtsParked = false;
         return true;
     }
 
@@ -409,12 +429,12 @@ internal sealed partial class ConsumerDelivery
         }
     }
 
-    private void NoteRefusal(LetterOutcome outcome)
+    private void NoteRefusal(ConsumerSettings settings, LetterOutcome outcome)
     {
         if (outcome.Refusal is { } refusal && refusal != _refusal)
         {
             _refusal = refusal;
-            LetterRefused(Settings, outcome.Refused, refusal);
+            LetterRefused(settings, outcome.Refused, refusal);
         }
     }
 

@@ -49,6 +49,9 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
     /// <summary>Whether letters are stored, and their consumer does not hear of it.</summary>
     public bool LosesAnswers { get; set; }
 
+    /// <summary>Whether other streams are out of reach for a search.</summary>
+    public bool FailsScans { get; set; }
+
     public ChannelReplica Channel => _channel!;
 
     public ChannelConsumers Consumers => _consumers!;
@@ -152,8 +155,9 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
         }
     }
 
-    async Task<ScanPage?> IPublishPort.ScanAsync(ChannelName channel, MessageScan scan) =>
-        await MessageScans.ReadAsync((await _host.OpenChannelAsync(channel, maxChannels: 0)).Channel!, scan);
+    async Task<ScanPage?> IPublishPort.ScanAsync(ChannelName channel, MessageScan scan) => FailsScans
+        ? throw new TimeoutException()
+        : await MessageScans.ReadAsync((await _host.OpenChannelAsync(channel, maxChannels: 0)).Channel!, scan);
 
     /// <summary>Takes a message out: as "deleted" one, "purged" with its subject, or "trimmed" with all before it, as limits do it.</summary>
     public async Task RemoveAsync(ulong sequence, string how)

@@ -1,5 +1,6 @@
 using Bayou.Grains.ChannelReplicas;
 using Bayou.Grains.Channels;
+using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Streams;
@@ -542,6 +543,32 @@ public sealed class OrderedConsumerTests
 
         await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: true);
         Assert.Equal(ConsumerOutcome.Done, (await fixture.Consumers.PutAsync(settings with { DeadLetters = "OTHER" }, ConsumerIntent.Update)).Outcome);
+    }
+
+    [Fact]
+    public async Task NewStreamForLetters_GetsThoseOfWaitingKeys_ThoughTheLeaderChangesMeanwhile()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue);
+        var dead = await fixture.CreateDeadAsync();
+        var other = await fixture.CreateDeadAsync(static stream => stream with { Name = "OTHER", Channel = "*OTHER", Subjects = ["other"] });
+        var settings = Ordered with { DeadLetters = "DEAD", KeyWaits = true };
+        var consumer = await fixture.CreateAsync(settings);
+        await fixture.PublishAsync("s.a");
+        await ReceiveAsync(fixture, 1);
+        await TerminateAsync(fixture, consumer, 1);
+        await consumer.ReportAsync();
+        var next = await dead.QueryAsync(static machine => machine.NextNumber);
+        await dead.ProposeAsync(new ChannelCommand { End = new End { NextNumber = next, WithMessages = true } });
+        await fixture.UntilAsync(() => Task.FromResult(fixture.Host.Registry.Streams.Find("DEAD") is null));
+
+        fixture.FailsScans = true;
+        await fixture.Consumers.PutAsync(settings with { DeadLetters = "OTHER" }, ConsumerIntent.Update);
+        await fixture.LeadAsync();
+        fixture.FailsScans = false;
+
+        Assert.Equal(ConsumerOutcome.Done, (await fixture.Consumers.PutAsync(settings with { DeadLetters = "OTHER" }, ConsumerIntent.Update)).Outcome);
+        (await fixture.Consumers.FindAsync("c"))!.Resume();
+        await fixture.UntilAsync(() => Task.FromResult(other.LastSequence == 1));
     }
 
     /// <summary>The first letter is purged within the duplicate window, so the new one needs another id.</summary>
