@@ -164,16 +164,19 @@ internal sealed partial class AwakeReplica
 
     public void Tick()
     {
-        TickNode();
+        if (_services.Store.IsAway)
+        {
+            ReleaseProposers();
+        }
+        else
+        {
+            TickNode();
+        }
+
         if (!IsSureOfALeader)
         {
             _proposals.Expire(_services.Now);
             _reads.Expire();
-        }
-
-        if (_services.Store.IsAway)
-        {
-            _proposals.ReleaseProposers();
         }
 
         _pull.Tick();
@@ -339,6 +342,24 @@ internal sealed partial class AwakeReplica
         if (_node is { Role: RaftRole.Leader, TransferTarget: 0 } && _replica.Lease.IsSurrendered(_node.Term))
         {
             // The successor has not taken over, but may still do so. Only a new term cancels the order to campaign.
+            _node.SucceedItself();
+            NoticeRole();
+        }
+    }
+
+    /// <summary>
+    /// Fails the proposals under way, since the store may be away for hours. It will store them when it is back, so their failure would leave the leader with a
+    /// wrong picture of its own log. That is how a change of leader leaves it too, and the cure is the same: the term ends here, and the next one begins with
+    /// all of them applied. The node's clock stands still meanwhile, or each election timeout would queue a further term for the store.
+    /// </summary>
+    private void ReleaseProposers()
+    {
+        if (_proposals.MayStayInDoubt)
+        {
+            _proposals.ReleaseProposers();
+        }
+        else
+        {
             _node.SucceedItself();
             NoticeRole();
         }

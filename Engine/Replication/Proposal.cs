@@ -11,6 +11,12 @@ internal abstract class Proposal(Replica replica) : ReplicaTask(replica)
     /// <summary>If the commands may be applied before they are synced: the most sequences that they take. Null if they must be durable first.</summary>
     public virtual int? UnsyncedMessages => null;
 
+    /// <summary>
+    /// Whether it may be failed while it is in the log, and applied later, with the leader going on as it is. That needs a proposer for whom the outcome makes
+    /// no difference, or who finds it out by sending the same again.
+    /// </summary>
+    public virtual bool MayStayInDoubt => false;
+
     /// <summary>As the leader: adds the proposals that may be proposed now to <paramref name="due"/>, in order. This one may have to wait for others.</summary>
     public virtual void Release(List<Proposal> due) => due.Add(this);
 
@@ -30,13 +36,15 @@ internal abstract class Proposal(Replica replica) : ReplicaTask(replica)
 }
 
 /// <summary>A proposal of one command that is already encoded.</summary>
-internal sealed class CommandProposal(Replica replica, ReadOnlyMemory<byte> command, bool maySkipSync = false) : Proposal(replica)
+internal sealed class CommandProposal(Replica replica, ReadOnlyMemory<byte> command, bool maySkipSync, bool mayStayInDoubt) : Proposal(replica)
 {
     private readonly TaskCompletionSource<object?> _applied = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public Task<object?> Applied => _applied.Task;
 
     public override int? UnsyncedMessages => maySkipSync ? 0 : null;
+
+    public override bool MayStayInDoubt => mayStayInDoubt;
 
     public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
     {

@@ -17,6 +17,9 @@ internal sealed class ProposalQueue
 
     public bool IsEmpty => !HasWaiting && _proposed.Count == 0;
 
+    /// <summary>Whether all proposals under way <see cref="Proposal.MayStayInDoubt"/>.</summary>
+    public bool MayStayInDoubt => _proposed.All(static next => next.Proposal.MayStayInDoubt);
+
     public void Add(Proposal proposal) => _waiting.Enqueue(proposal);
 
     /// <summary>Adds a command that the leader's state machine already counts on. It precedes all that are yet to be prepared, and never expires.</summary>

@@ -226,9 +226,9 @@ internal sealed partial class Replica
     public void Run() => _worker.Run();
 
     /// <summary>Proposes one command; completed with what applying it returned. Any thread.</summary>
-    public Task<object?> ProposeAsync(ReadOnlyMemory<byte> command, bool maySkipSync = false)
+    public Task<object?> ProposeAsync(ReadOnlyMemory<byte> command, bool maySkipSync = false, bool mayStayInDoubt = false)
     {
-        var proposal = new CommandProposal(this, command, maySkipSync);
+        var proposal = new CommandProposal(this, command, maySkipSync, mayStayInDoubt);
         Post(proposal);
         return proposal.Applied;
     }
@@ -274,7 +274,7 @@ internal sealed partial class Replica
     /// <summary>As the leader: proposes a command of the state machine itself, in this term or never. The machine sees it when it is applied.</summary>
     public void Propose(ReadOnlyMemory<byte> command, bool maySkipSync = false)
     {
-        _driver?.AdmitOwn(new CommandProposal(this, command, maySkipSync));
+        _driver?.AdmitOwn(new CommandProposal(this, command, maySkipSync, mayStayInDoubt: true));
         _worker.Touch(this);
     }
 

@@ -21,12 +21,6 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     /// <summary>Volatile consumers whose notes may yet be applied. Each takes the next number then.</summary>
     private int _comingNotes;
 
-    /// <summary>Counts the changes of subscriptions that have failed on a database. It may still store them, without a change of leader.</summary>
-    private int _failedChanges;
-
-    /// <summary>How many of these are known to be applied or dropped.</summary>
-    private volatile int _settledChanges;
-
     /// <summary>Sequence of the oldest message; one more than <see cref="LastSequence"/> when there is none. Any thread.</summary>
     public ulong FirstSequence => Committed.FirstSequence;
 
@@ -165,17 +159,11 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
 
     /// <summary>
     /// Confirms that this silo still leads the channel, since only the leader's state may decide anything. Asks the other replicas, unless the request may run
-    /// <paramref name="underLease"/> and this silo holds the lease. A request that may change something also waits for changes of subscriptions whose outcome
-    /// is unknown, or it would give their numbers out again.
+    /// <paramref name="underLease"/> and this silo holds the lease.
     /// </summary>
     /// <exception cref="ReplicaUnavailableException">Another silo leads the channel, or no leader is known, or the channel has ended.</exception>
-    internal async Task RequireLeadingAsync(bool underLease = false, bool onlyReads = false)
+    internal async Task RequireLeadingAsync(bool underLease = false)
     {
-        if (!underLease && !onlyReads)
-        {
-            await SettleChangesAsync();
-        }
-
         if (!underLease || !HoldsLease)
         {
             // The other replicas' answers may also renew the lease.
@@ -197,18 +185,6 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
         }
     }
 
-    /// <summary>Waits until the state shows the outcome of the changes of subscriptions that have failed.</summary>
-    /// <exception cref="ReplicaUnavailableException">The database is still away.</exception>
-    internal async Task SettleChangesAsync()
-    {
-        if (Volatile.Read(ref _failedChanges) is var failed && failed != _settledChanges)
-        {
-            // An empty entry is applied after all that was proposed before.
-            await _replica.ProposeAsync(ReadOnlyMemory<byte>.Empty);
-            _settledChanges = failed;
-        }
-    }
-
     /// <summary>
     /// Confirms that this replica has all that the channel has acknowledged, as a backup needs it. That is its leader or, in a channel that has stopped, the
     /// replica that got furthest. Returns whether it has stopped.
@@ -218,7 +194,7 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     {
         try
         {
-            await RequireLeadingAsync(onlyReads: true);
+            await RequireLeadingAsync();
             return false;
         }
         catch (ReplicaUnavailableException exception) when (exception.Reason == ReplicaUnavailability.Stopped)
@@ -297,18 +273,11 @@ public sealed partial class ChannelReplica : IChannelPort, IChannelView
     /// <exception cref="ReplicaUnavailableException">This silo does not lead the channel, or it has ended.</exception>
     internal async Task ProposeAsync(ChannelCommand command)
     {
-        try
+        // A report of progress that fails is part of the next one.
+        var isReport = command.Progress is not null;
+        if (await _replica.ProposeAsync(command.ToByteArray(), maySkipSync: isReport && MaySkipSync, mayStayInDoubt: isReport) == Refused)
         {
-            if (await _replica.ProposeAsync(command.ToByteArray(), maySkipSync: command.Progress is not null && MaySkipSync) == Refused)
-            {
-                throw ReplicaUnavailableException.Ended(Name.Described);
-            }
-        }
-        catch (ReplicaUnavailableException) when (_services.Store.IsRemote
-            && command is not { CreateSubscription: null, RemoveSubscription: null, AddMember: null, RemoveMember: null })
-        {
-            Interlocked.Increment(ref _failedChanges);
-            throw;
+            throw ReplicaUnavailableException.Ended(Name.Described);
         }
     }
 

@@ -27,6 +27,9 @@ internal sealed class PublishProposal(Replica replica, ChannelReplica channel, R
 
     public override bool MayBlock => batch.Length >= LargeBatchBytes;
 
+    /// <summary>Its sender repeats it under the same number.</summary>
+    public override bool MayStayInDoubt => true;
+
     public override int? UnsyncedMessages => channel.Publishes.UnsyncedMessagesOf(Header);
 
     /// <summary>The batch's header: gateway, batch number and count of batches ahead. The leader's fields are not stamped yet.</summary>

@@ -18,6 +18,8 @@ internal sealed class RemovalProposal(Replica replica, ChannelReplica channel, F
     /// <summary>Whether the leader would decide the same again if the entry were lost.</summary>
     public bool IsRoutine { get; init; }
 
+    public override bool MayStayInDoubt => IsRoutine;
+
     public override int? UnsyncedMessages => IsRoutine && channel.MaySkipSync ? 0 : null;
 
     public override void Release(List<Proposal> due)

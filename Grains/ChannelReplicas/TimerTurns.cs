@@ -33,7 +33,7 @@ internal sealed class TimerTurns(ChannelReplica channel, ReplicaServices service
     public Task RunAsync()
     {
         PostTurn();
-        return channel.Replica.ProposeAsync(ReadOnlyMemory<byte>.Empty, channel.MaySkipSync);
+        return channel.Replica.ProposeAsync(ReadOnlyMemory<byte>.Empty, channel.MaySkipSync, mayStayInDoubt: true);
     }
 
     /// <summary>Removes the messages whose TTL has run out since the leader's last tick, so that figures do not count them. Any thread.</summary>
@@ -108,6 +108,8 @@ internal sealed class TimerTurns(ChannelReplica channel, ReplicaServices service
 
         /// <summary>Publishes would wait behind a synced turn. A turn that a power cut loses is due again.</summary>
         public override int? UnsyncedMessages => channel.MaySkipSync ? _messages : null;
+
+        public override bool MayStayInDoubt => true;
 
         public override bool TryPrepare(ulong term, List<ReadOnlyMemory<byte>> commands)
         {

@@ -51,9 +51,6 @@ internal sealed partial class ChannelConsumers(
     /// <summary>Notes and expiries come beside the requests, and must not meet the next consumer of the same name.</summary>
     private readonly NameTurns _turns = new();
 
-    /// <summary>Consumers with a change that has failed. A database that was away may still store it, without a change of leader.</summary>
-    private readonly ConcurrentDictionary<string, bool> _doubted = new(StringComparer.Ordinal);
-
     private DeliveryTable<string, ConsumerDelivery>? _table;
     private volatile OrderedNames? _names;
     private int _change;
@@ -556,10 +553,9 @@ internal sealed partial class ChannelConsumers(
 
     private bool IsRunning(ConsumerDelivery delivery) => _volatile.TryGetValue(delivery.Settings.Name, out var running) && running == delivery;
 
-    /// <summary>A change may or may not be in the log, so the consumer starts again from what the log says.</summary>
+    /// <summary>A change has failed half way, so the consumer starts again from what the log says.</summary>
     private void Reopen(string name, ConsumerDelivery? delivery)
     {
-        _doubted[name] = true;
         delivery?.Stop(ReceiverNotice.LeadershipChange);
 
         // An expiry comes beside the requests, so another failure may have replaced the delivery already.
@@ -569,20 +565,6 @@ internal sealed partial class ChannelConsumers(
         }
 
         _ = ResumeAsync(name);
-    }
-
-    /// <summary>Waits until the log shows the outcome of a change that has failed.</summary>
-    private async Task SettleDoubtAsync(string name)
-    {
-        // An empty entry is applied after all that was proposed before.
-        await channel.Replica.ProposeAsync(ReadOnlyMemory<byte>.Empty);
-        if (await NumberOfAsync(name) is null)
-        {
-            Forget(name, await _jobs);
-        }
-
-        ForgetNames();
-        _doubted.TryRemove(name, out _);
     }
 
     /// <summary>Whether a change concerns what a delivery builds from the log when it begins.</summary>
@@ -671,17 +653,19 @@ internal sealed partial class ChannelConsumers(
 
     private async Task<ConsumerDelivery?> OpenAsync(string name)
     {
-        if (_doubted.ContainsKey(name))
-        {
-            await SettleDoubtAsync(name);
-        }
-
         var (state, record, number) = await channel.QueryAsync(machine =>
             machine.FindConsumer(name) is { } found
                 ? (SubscriptionSnapshot.Of(found), found.Consumer, found.Number)
                 : default);
         if (state is null)
         {
+            if (_volatile.ContainsKey(name))
+            {
+                // A change of it has failed, and the log has nothing to start it again from.
+                Forget(name, await _jobs);
+                ForgetNames();
+            }
+
             return null;
         }
 

@@ -156,8 +156,6 @@ internal sealed partial class ChannelDeliveries(
 
     private async Task<SubscriptionDelivery?> OpenAsync(ulong number)
     {
-        // A move that has failed may still be stored, and a delivery reads its position only once.
-        await channel.SettleChangesAsync();
         if (await ReadAsync(number) is not { } state)
         {
             return null;
