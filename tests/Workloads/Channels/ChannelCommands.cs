@@ -101,7 +101,8 @@ internal sealed class ChannelCommands(SiteOperator hands, Account account, List<
 
     private Task ChangeDurableAsync(Random random, Subscriber subscriber)
     {
-        if (subscriber.Reader is not { ConfirmedAt: not null, IsWildcard: false, Wish.Durable: { } durable, Channels: [{ Seen.Count: > 0 } channel] } reader)
+        if (subscriber.Reader is not { ConfirmedAt: not null, IsWildcard: false, Wish.Durable: { } durable, Channels: [{ Seen.Count: > 0 } channel] } reader
+            || (reader.OwesMove && random.Chance(0.9)))
         {
             return Task.CompletedTask;
         }

@@ -59,6 +59,9 @@ internal sealed class Reader
     /// <summary>Whether its position may go back, so that messages come again as new ones.</summary>
     public bool MayRewind { get; private set; }
 
+    /// <summary>Whether messages that a move has put ahead of it have yet to come.</summary>
+    public bool OwesMove => _owedAgain.Count > 0;
+
     /// <summary>The most by which the clocks of two servers differ.</summary>
     private TimeSpan Skew => TimeSpan.FromSeconds(_world.Workloads.Any(static workload => workload is NemesisWorkload) ? 4.5 : 0.5);
 
@@ -127,7 +130,7 @@ internal sealed class Reader
         var channel = Channels[0];
         foreach (var (_, message) in channel.Seen.Where(seen => seen.Key >= from && _seenAt.GetValueOrDefault(seen.Value) < askedAt))
         {
-            if (channel.Rules.IsOpen && RetiredAt is null && !channel.Excused.ContainsKey(message))
+            if (!channel.Rules.IsWorkQueue && RetiredAt is null && !channel.Excused.ContainsKey(message))
             {
                 _owedAgain.Add(message);
             }
@@ -137,7 +140,7 @@ internal sealed class Reader
     /// <summary>Waits for the messages of <see cref="ExpectAgain"/>.</summary>
     public async Task CheckMovesAsync()
     {
-        if (!await _world.EventuallyAsync(() => Task.FromResult(_owedAgain.Count == 0)))
+        if (!await _world.EventuallyAsync(() => Task.FromResult(!OwesMove)))
         {
             Owed.Report("does not follow its move", _owedAgain[0]);
         }

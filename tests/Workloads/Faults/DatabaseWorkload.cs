@@ -10,6 +10,9 @@ namespace Bayou.Workloads.Faults;
 /// </summary>
 public sealed class DatabaseWorkload(World world) : Workload(world)
 {
+    /// <summary>The name under which the ledger counts the outages.</summary>
+    public const string Outages = "faults: of a database";
+
     private readonly List<Server> _servers = [];
 
     public override bool Fits => World.Stage.Offers(StageFault.Database) && World.Options is { IsSoak: false, Trucks: 0 } && Singles.Count > 0;
@@ -61,7 +64,7 @@ public sealed class DatabaseWorkload(World world) : Workload(world)
         }
 
         Tell($"the outage at {server} has begun");
-        Ledger.Count("faults: of a database");
+        Ledger.Count(Outages);
         database.Fail(fault);
         if (end is not null)
         {

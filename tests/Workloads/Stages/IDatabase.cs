@@ -10,8 +10,8 @@ public interface IDatabase
     void Fail(DatabaseFault fault);
 
     /// <summary>
-    /// Begins an outage with one of the next transactions, the more likely the rarer its mixture of commands has been, and completes then. An outage at a random
-    /// time would nearly always meet a publish or an ack.
+    /// Begins an outage with one of the next transactions, the more likely the rarer its mixture of commands has been, and completes then. An outage at a
+    /// random time would nearly always meet a publish or an ack.
     /// </summary>
     Task FailAtRareWriteAsync(DatabaseFault fault);
 

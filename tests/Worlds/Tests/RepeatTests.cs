@@ -19,6 +19,7 @@ public sealed class RepeatTests
     [Theory]
     [InlineData(10, 6, "")]
     [InlineData(2, 1, "--only Monitoring,Schedules,Nemesis")]
+    [InlineData(2, 1, "--only Channels,Database")]
     public async Task Seed_GivesTheSameHashOnAnotherMachineAndAfterOtherWorlds(int seeds, int repeated, string options)
     {
         using var otherFolder = new TemporaryDirectory();

@@ -1,3 +1,4 @@
+using Bayou.Workloads.Faults;
 using Bayou.Workloads.Ledgers;
 
 namespace Bayou.Workloads.Clients.JetStream;
@@ -27,7 +28,10 @@ internal static class Writes
 
         // A moment later the publish would find no responders.
         var isBeingDeleted = description == "stream is being deleted";
-        if (!answer.IsSuccess && !answer.IsPassing && !isDiskFull && !isBeingDeleted && !expected.Contains(answer.Error))
+
+        // A condition of the publish needs an earlier message, which is in a database that is away.
+        var isUnreadable = description.EndsWith("cannot be read now", StringComparison.Ordinal) && ledger.Counts.ContainsKey(DatabaseWorkload.Outages);
+        if (!answer.IsSuccess && !answer.IsPassing && !isDiskFull && !isBeingDeleted && !isUnreadable && !expected.Contains(answer.Error))
         {
             var words = string.Join(' ', description.Split(' ').Take(6));
             ledger.Report($"publish: is refused without a reason, with {answer.Error} {words}", $"{message} gets {answer}", message);

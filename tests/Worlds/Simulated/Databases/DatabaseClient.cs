@@ -30,7 +30,8 @@ internal sealed class DatabaseClient(SimulatedDatabase database, LaneThreads thr
     /// <summary>
     /// Opens the store with the server's own code, and hands it on. The program ends if the database is away at its start, and its supervisor tries again.
     /// </summary>
-    public static void Open(SimulatedMachine machine, VirtualProcess process, TimeProvider time, Action<Exception> fail, Action<string> log, Action<ISiloStore> opened)
+    public static void Open(
+        SimulatedMachine machine, VirtualProcess process, TimeProvider time, Action<Exception> fail, Action<string> log, Action<ISiloStore> opened)
     {
         var (database, threads) = (machine.SimulatedDatabase, new LaneThreads(machine.Stage.Loop, process));
         var options = new PostgresStoreOptions
@@ -58,7 +59,8 @@ internal sealed class DatabaseClient(SimulatedDatabase database, LaneThreads thr
 
     public List<(byte[] Data, ulong First)> ReadBatches(GroupId group, ulong from, ulong to, int limit) =>
     [
-        .. Reach().BatchesOf(group).Where(row => row.Key >= from && row.Key <= to).Take(limit).Select(static row => (row.Value.Data.ToArray(), row.Value.First)),
+        .. Reach().BatchesOf(group).Where(row => row.Key >= from && row.Key <= to).Take(limit)
+            .Select(static row => (row.Value.Data.ToArray(), row.Value.First)),
     ];
 
     public List<(ulong First, ulong Last, long StoredAt)> ListBatches(GroupId group, ulong from, ulong to, int limit)
@@ -68,7 +70,8 @@ internal sealed class DatabaseClient(SimulatedDatabase database, LaneThreads thr
         return [.. rows.Where(row => row.Key >= from && row.Key <= end).Take(limit).Select(static row => (row.Value.First, row.Key, row.Value.StoredAt))];
     }
 
-    public void ReplaceBatch(GroupId group, ulong last, ReadOnlyMemory<byte> data) => Update(Reach().BatchesOf(group), last, row => row with { Data = data.ToArray() });
+    public void ReplaceBatch(GroupId group, ulong last, ReadOnlyMemory<byte> data) =>
+        Update(Reach().BatchesOf(group), last, row => row with { Data = data.ToArray() });
 
     public void RemoveBatches(GroupId group, List<long> removed, List<(long Last, long First)> widened)
     {

@@ -114,7 +114,10 @@ internal sealed class DatabaseTables(Guid silo)
         {
             Update(row.Group, old => old.IsDeleted ? old : row with
             {
-                HardState = (old.HardState.Term > row.HardState.Term ? old : row).HardState with { Commit = Math.Max(old.HardState.Commit, row.HardState.Commit) },
+                HardState = (old.HardState.Term > row.HardState.Term ? old : row).HardState with
+                {
+                    Commit = Math.Max(old.HardState.Commit, row.HardState.Commit),
+                },
             });
         }
     }
