@@ -38,7 +38,7 @@ public sealed class StoreOutageTests
         await using var fixture = await ConsumerFixture.StartAsync(wrap: _remote.Wrap);
 
         var leads = await FailAsync(fixture, new ChannelCommand { CreateSubscription = new SubscriptionRecord { Number = 7, DurableName = "d" } });
-        await fixture.Channel.RequireLeadingAsync();
+        await fixture.Channel.PassBarrierAsync();
 
         Assert.False(leads);
         Assert.True(await fixture.Channel.QueryAsync(static machine => machine.Find(7) is not null));

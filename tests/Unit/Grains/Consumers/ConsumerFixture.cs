@@ -109,8 +109,9 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
             DuplicateWindow = TimeSpan.FromMinutes(2),
             DiscardsNew = true,
         };
-        Assert.Null((await _host.CreateStreamAsync(change?.Invoke(dead) ?? dead)).Error);
-        return (await _host.OpenChannelAsync(new ChannelName("*DEAD"), maxChannels: 0)).Channel!;
+        dead = change?.Invoke(dead) ?? dead;
+        Assert.Null((await _host.CreateStreamAsync(dead)).Error);
+        return (await _host.OpenChannelAsync(new ChannelName(dead.Channel), maxChannels: 0)).Channel!;
     }
 
     /// <summary>Lets the consumers' time pass, which their retries wait for, until something is so.</summary>
