@@ -154,6 +154,12 @@ internal sealed class StoreDatabase(NpgsqlDataSource database, long epoch, Guid 
                 // A database or a proxy may have closed the session while it was idle, and the others of the pool with it.
                 database.Clear();
             }
+            catch (PostgresException)
+            {
+                // If Npgsql was just preparing the query, it now takes it for one without rows, and throws on this session as soon as some come.
+                database.Clear();
+                throw;
+            }
         }
 
         using var fresh = database.OpenConnection();
