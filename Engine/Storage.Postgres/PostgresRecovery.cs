@@ -2,7 +2,7 @@ using Bayou.Records;
 
 namespace Bayou.Storage.Postgres;
 
-/// <summary>What a new owner begins with: each group as of its last checkpoint, and the entries after that.</summary>
+/// <summary>The state that a new owner begins with: each group as of its last checkpoint, and the entries after that.</summary>
 internal sealed class PostgresRecovery
 {
     public List<RecoveredGroup> Recovered { get; } = [];

@@ -21,13 +21,13 @@ public interface IDatabase
 
 public enum DatabaseFault
 {
-    /// <summary>It ends its connections and refuses new ones, as while it restarts.</summary>
+    /// <summary>The database ends its connections and refuses new ones, as while it restarts.</summary>
     Down,
 
-    /// <summary>It does not answer, so each call waits for its timeout.</summary>
+    /// <summary>The database does not answer, so each call waits for its timeout.</summary>
     Silent,
 
-    /// <summary>It has no room for new rows. Reads and heartbeats go on, so the server notices only when it writes.</summary>
+    /// <summary>The database has no room for new rows. Reads and heartbeats go on, so the server notices only when it writes.</summary>
     Full,
 
     /// <summary>The same, but for lack of a right.</summary>
