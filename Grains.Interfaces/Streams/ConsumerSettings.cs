@@ -295,6 +295,12 @@ public sealed record ConsumerStats
     /// <summary>The pending messages with their counts and delays, opaque, for a backup; null unless it was asked for, or if it is too large.</summary>
     [Id(30)] public byte[]? Progress { get; init; }
 
+    /// <summary>
+    /// The pending messages from before the filter was set, for a backup; null unless <see cref="Progress"/> was asked for. The filter may not select them, so
+    /// a consumer that goes on at the ack floor would pass over them.
+    /// </summary>
+    [Id(35)] public ulong[]? EarlierPending { get; init; }
+
     /// <summary>Null unless the consumer is ordered by key.</summary>
     [Id(20)] public OrderStats? Order { get; init; }
 

@@ -109,8 +109,22 @@ public interface IOldAccount : IOldStreams, IAsyncDisposable
     /// <summary>Creates the stream that moves in, or gives it the present configuration. Returns the reason if it cannot.</summary>
     Task<string?> PutCopyAsync(OldStream stream, bool dryRun);
 
+    /// <summary>Reads the messages there and in the copy, of a large stream the newest. Describes a difference; null if there is none.</summary>
+    Task<string?> CompareCopyAsync(OldStream stream, CancellationToken end);
+
+    /// <summary>
+    /// The <see cref="ConsumerSettings.StartProgress"/> of a stream's consumers, by their names. It needs a connection of its own: the user may lack the right
+    /// to take a backup, and a refusal ends the connection.
+    /// </summary>
+    Task<Dictionary<string, byte[]>> ReadProgressAsync(OldStream stream, CancellationToken end);
+
     /// <summary>Reads the consumers of a stream, and its positions in the other streams of the account.</summary>
-    Task<StreamHandover> ReadHandoverAsync(OldStream stream, IReadOnlyDictionary<string, OldStream?> all, CancellationToken end);
+    /// <param name="stream">The stream.</param>
+    /// <param name="all">The streams of the account.</param>
+    /// <param name="readProgress">Is called if an ack floor may not be enough. Has the result of <see cref="ReadProgressAsync"/>, or nothing.</param>
+    /// <param name="end">Ends the wait for the server.</param>
+    Task<StreamHandover> ReadHandoverAsync(
+        OldStream stream, IReadOnlyDictionary<string, OldStream?> all, Func<Task<Dictionary<string, byte[]>>> readProgress, CancellationToken end);
 }
 
 /// <summary>A stream on the server that this one is to replace.</summary>
@@ -151,6 +165,12 @@ public sealed record StreamHandover(ConsumerSettings[] Consumers, SourceOffset[]
 
     /// <summary>The consumers from which clients are still reading.</summary>
     public string[] InUse { get; init; } = [];
+
+    /// <summary>The consumers that go on at their ack floors although those may not be enough, since the old server has not listed their messages.</summary>
+    public string[] Unlisted { get; init; } = [];
+
+    /// <summary>Those of them that would get fewer messages here than they are owed there.</summary>
+    public string[] Lacking { get; init; } = [];
 
     /// <summary>The consumers that will get acknowledged messages once more.</summary>
     public string[] Repeating { get; init; } = [];

@@ -294,7 +294,7 @@ internal sealed partial class ChannelConsumers(
             if (await FindAsync(one) is { } delivery)
             {
                 var figures = await delivery.InspectAsync();
-                stats.Add(withProgress && !figures.Settings.IsVolatile ? figures with { Progress = await SaveProgressAsync(delivery) } : figures);
+                stats.Add(withProgress && !figures.Settings.IsVolatile ? await AddProgressAsync(delivery, figures) : figures);
             }
         }
 
@@ -457,10 +457,12 @@ internal sealed partial class ChannelConsumers(
 
     private bool SavesTimes() => services.Level.InForce >= FormatLevels.ConsumerTimes;
 
-    private async Task<byte[]?> SaveProgressAsync(ConsumerDelivery delivery)
+    private async Task<ConsumerStats> AddProgressAsync(ConsumerDelivery delivery, ConsumerStats figures)
     {
         await delivery.ReportAsync();
-        return await channel.QueryAsync(machine => machine.FindConsumer(delivery.Settings.Name) is { } consumer ? SavedProgress.Write(consumer) : null);
+        return await channel.QueryAsync(machine => machine.FindConsumer(delivery.Settings.Name) is { } consumer
+            ? figures with { Progress = SavedProgress.Write(consumer), EarlierPending = SavedProgress.ListEarlier(consumer) }
+            : figures);
     }
 
     /// <summary>Creates a consumer of a backup, which then starts from the log as under a new leader.</summary>

@@ -30,6 +30,21 @@ internal static class SavedProgress
         return record.CalculateSize() <= MaxBytes ? record.ToByteArray() : null;
     }
 
+    /// <summary>The messages for <see cref="ConsumerStats.EarlierPending"/>.</summary>
+    public static ulong[] ListEarlier(SubscriptionState consumer)
+    {
+        var (earlier, last) = (new List<ulong>(), consumer.Consumer is { Filters.Count: > 0 } record ? record.PassedTo : 0);
+        foreach (var range in consumer.Pending.Ranges)
+        {
+            for (var sequence = range.First; sequence <= Math.Min(range.Last, last); sequence++)
+            {
+                earlier.Add(sequence);
+            }
+        }
+
+        return [.. earlier];
+    }
+
     /// <summary>
     /// The record that creates a consumer with its saved progress; null if it has to go on at its ack floor. A client may have made the bytes up, so only
     /// what fits the channel is taken. The letters that were sent again are left out, since that list has messages of another stream deleted.

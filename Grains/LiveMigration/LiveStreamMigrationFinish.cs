@@ -14,6 +14,9 @@ public sealed partial class LiveStreamMigrationFinish(
 {
     private const int MaxAtOnce = 32;
 
+    /// <summary>Streams that are read at a time. Each may have some megabytes under way, all on one connection.</summary>
+    private const int MaxReading = 8;
+
     /// <summary>The old server counts as quiet if no stream has got a message for this long.</summary>
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(1);
 
@@ -46,12 +49,13 @@ public sealed partial class LiveStreamMigrationFinish(
         }
 
         var quiet = Task.Delay(QuietTime, time);
-        pairs = await WaitForCopiesAsync(pairs);
+        pairs = await ForEachAsync(await WaitForCopiesAsync(pairs), pair => CompareAsync(pair, accounts), MaxReading);
         await quiet;
         var check = new StreamFinishCheck(all, pairs);
         await accounts.ListAsync();
         check.Compare(accounts);
-        var moves = await ForEachAsync(pairs.Where(static pair => pair.Stage == MirrorStage.Copying), pair => PrepareAsync(pair, accounts, check));
+        using var backups = new SemaphoreSlim(1);
+        var moves = await ForEachAsync(pairs.Where(static pair => pair.Stage == MirrorStage.Copying), pair => PrepareAsync(pair, accounts, check, backups));
         if (check.Obstacles is { Count: > 0 } obstacles && !force)
         {
             return new AdminResult { Outcome = AdminOutcome.Refused, Message = string.Join(' ', obstacles), Allowed = ["force"] };
@@ -84,15 +88,30 @@ public sealed partial class LiveStreamMigrationFinish(
         };
     }
 
-    private static async Task<TResult[]> ForEachAsync<T, TResult>(IEnumerable<T> items, Func<T, Task<TResult>> act)
+    private static async Task<TResult[]> ForEachAsync<T, TResult>(IEnumerable<T> items, Func<T, Task<TResult>> act, int atOnce = MaxAtOnce)
     {
         List<TResult> results = [];
-        foreach (var some in items.Chunk(MaxAtOnce))
+        foreach (var some in items.Chunk(atOnce))
         {
             results.AddRange(await Task.WhenAll(some.Select(act)));
         }
 
         return [.. results];
+    }
+
+    /// <summary>Reads a copy whose figures agree, and its original. A server that has lost its last messages gives their sequences to others.</summary>
+    private static async Task<StreamPair> CompareAsync(StreamPair pair, OldAccounts accounts)
+    {
+        try
+        {
+            return pair is { Stage: MirrorStage.Copying, IsEqual: true, Obstacle: null }
+                ? pair with { Difference = await accounts.Of(pair.Name).CompareCopyAsync(pair.There!, CancellationToken.None) }
+                : pair;
+        }
+        catch (Exception exception) when (OldServer.IsTrouble(exception))
+        {
+            return pair with { Problem = $"it cannot be compared: {exception.Message}" };
+        }
     }
 
     /// <summary>All streams that are on the old server or are moving in, by name.</summary>
@@ -134,14 +153,15 @@ public sealed partial class LiveStreamMigrationFinish(
         }
     }
 
-    private async Task<Move> PrepareAsync(StreamPair pair, OldAccounts accounts, StreamFinishCheck check)
+    private async Task<Move> PrepareAsync(StreamPair pair, OldAccounts accounts, StreamFinishCheck check, SemaphoreSlim backups)
     {
         var handover = new StreamHandover([], []);
         try
         {
             if (accounts.Find(pair.Name) is { } old && old.Created == pair.Here!.Created)
             {
-                handover = await accounts.Of(pair.Name).ReadHandoverAsync(old, accounts.Beside(pair.Name), CancellationToken.None);
+                handover = await accounts.Of(pair.Name).ReadHandoverAsync(
+                    old, accounts.Beside(pair.Name), () => ReadProgressAsync(pair.Name, old, backups), CancellationToken.None);
 
                 // With force the copy may lack messages that the positions count.
                 var positions = pair.Stats?.LastSequence >= old.State.Last ? handover.Sources : [];
@@ -156,6 +176,26 @@ public sealed partial class LiveStreamMigrationFinish(
         }
 
         return new Move(pair, handover);
+    }
+
+    /// <summary>Takes one backup at a time, since each needs room in the temporary directory. Without one, the consumers are named in a warning.</summary>
+    private async Task<Dictionary<string, byte[]>> ReadProgressAsync(string stream, OldStream old, SemaphoreSlim backups)
+    {
+        await backups.WaitAsync();
+        try
+        {
+            await using var connection = await server.ConnectAsync(ChannelKey.Parse(stream).Account, CancellationToken.None);
+            return await connection.Account.ReadProgressAsync(old, CancellationToken.None);
+        }
+        catch (Exception exception) when (OldServer.IsTrouble(exception))
+        {
+            LogUnlisted(stream, exception.Message);
+            return [];
+        }
+        finally
+        {
+            backups.Release();
+        }
     }
 
     /// <summary>The marks as a log keeps them. An origin that was finished earlier, and then deleted on the old server, is not lost.</summary>
@@ -201,6 +241,9 @@ public sealed partial class LiveStreamMigrationFinish(
     [LoggerMessage(2424, LogLevel.Information,
         "Mirror of stream {Stream} finished: the stream accepts publishes, and {Consumers} consumers of the other server continue here")]
     private partial void LogFinished(string stream, int consumers);
+
+    [LoggerMessage(2425, LogLevel.Warning, "The pending messages of stream {Stream} cannot be read from the other server: {Reason}")]
+    private partial void LogUnlisted(string stream, string reason);
 
     private sealed record Move(StreamPair Pair, StreamHandover Handover);
 }

@@ -42,6 +42,10 @@ internal sealed class StreamFinishCheck(StreamPair[] all, StreamPair[] wanted)
             {
                 _obstacles.Enqueue(("Ask again in a moment: messages or removals are still to come, in", pair.Name));
             }
+            else if (pair.Difference is { } difference)
+            {
+                _obstacles.Enqueue(("These copies differ; delete them here to have them made again", $"{pair.Name} ({difference})"));
+            }
             else if (pair.Judge(later.Find(pair.Name)) == LoadVerdict.Fewer)
             {
                 _obstacles.Enqueue(("The other server counts more messages than it has given; delete the copies to have them made again", pair.Name));
@@ -63,6 +67,10 @@ internal sealed class StreamFinishCheck(StreamPair[] all, StreamPair[] wanted)
         }
 
         Array.ForEach(handover.InUse, name => _obstacles.Enqueue(("Clients are still reading from the other server, by", $"{stream} > {name}")));
+        Array.ForEach(handover.Lacking, name =>
+            _obstacles.Enqueue(("These consumers would pass over messages; let them acknowledge what they have first", $"{stream} > {name}")));
+        Array.ForEach(handover.Unlisted, name => _warnings.Enqueue(
+            ("The other server lists no pending messages of these consumers, so any of a former filter or given up are not delivered", $"{stream} > {name}")));
         Array.ForEach(handover.Repeating, name =>
             _warnings.Enqueue(("These consumers begin at their oldest unacknowledged message, and may get later ones again", $"{stream} > {name}")));
         Array.ForEach(handover.Rewinding, name =>

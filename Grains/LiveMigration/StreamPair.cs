@@ -16,6 +16,9 @@ internal sealed record StreamPair(string Name, StreamSettings? Here, OldStream? 
     /// <summary>Why nothing is known of the old server's stream, or why it cannot be created here.</summary>
     public string? Problem { get; init; }
 
+    /// <summary>A message in which the two differ although their figures agree; null if none was found.</summary>
+    public string? Difference { get; init; }
+
     public MirrorStage Stage => Here is { Phase: StreamPhase.Migrating } ? MirrorStage.Copying
         : Here is not null && Here.Created == There?.Created ? MirrorStage.Finished
         : MirrorStage.None;

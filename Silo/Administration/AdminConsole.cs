@@ -96,11 +96,11 @@ internal sealed class AdminConsole(TextWriter output, TextWriter errors, Command
     }
 
     /// <summary>Makes a command run an action, and gives it <c>--dry-run</c>.</summary>
-    public Command Act<TBody>(Command command, Operation<TBody> action, Func<ParseResult, TBody> body)
+    public Command Act<TBody>(Command command, Operation<TBody> action, Func<ParseResult, TBody> body, TimeSpan? timeout = null)
         where TBody : ActionBody
     {
         command.Options.Add(DryRun);
-        command.SetAction((parse, cancellation) => ActAsync(parse, action, body(parse), cancellation));
+        command.SetAction((parse, cancellation) => ActAsync(parse, action, body(parse), cancellation, timeout));
         return command;
     }
 

@@ -24,7 +24,8 @@ internal sealed class MirrorCommand(AdminConsole console)
         return console.Act(
             new Command("finish", "Accept publishes here from now on, and take over the durables and consumers of the other server") { channel, stream, force },
             Operations.FinishMirror,
-            parse => new() { Channel = parse.GetValue(channel), Stream = parse.GetValue(stream), Force = parse.GetValue(force) });
+            parse => new() { Channel = parse.GetValue(channel), Stream = parse.GetValue(stream), Force = parse.GetValue(force) },
+            timeout: TimeSpan.FromMinutes(10));
     }
 
     internal static string Channels(JsonElement page)

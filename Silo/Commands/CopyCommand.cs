@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
+using Bayou.Gateway.JetStream.LiveMigration;
 using Bayou.Grains.Interfaces.Streams;
 using NATS.Client.Core;
 
@@ -9,11 +10,6 @@ namespace Bayou.Silo.Commands;
 internal sealed class CopyCommand(MessagingConsole console)
 {
     public const string Name = "copy";
-
-    /// <summary>The servers remove expired messages at different moments, so the counts are compared this often, with a pause in between.</summary>
-    private const int MaxComparisons = 30;
-
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
     private readonly Option<string> _to = new("--to")
     {
@@ -50,14 +46,16 @@ internal sealed class CopyCommand(MessagingConsole console)
         var (source, target) = (new StreamTransfer(from, parse.GetValue(console.Timeout)), new StreamTransfer(to, parse.GetValue(console.Timeout)));
         try
         {
-            var names = parse.GetValue(_streams) is { Length: > 0 } named ? named : await source.ListAsync(cancellation);
+            var all = await source.ListAsync(cancellation);
+            var names = parse.GetValue(_streams) is { Length: > 0 } named ? named : all;
             if (names.Intersect(await target.ListAsync(cancellation), StringComparer.Ordinal).ToList() is { Count: > 0 } taken)
             {
                 var reason = $"Nothing is copied, because {servers.Addresses} has streams of these names: {string.Join(' ', taken)}";
                 return await console.FailAsync(reason, AdminExitCode.Refused);
             }
 
-            return await CopyAsync(names, source, target, cancellation);
+            await using var comparison = new CopyComparison(new ClientConnection(from), new ClientConnection(to), from.Opts.InboxPrefix, TimeProvider.System);
+            return await CopyAsync(names, new Servers(source, target, [.. all]), comparison, cancellation);
         }
         catch (IOException exception)
         {
@@ -69,17 +67,59 @@ internal sealed class CopyCommand(MessagingConsole console)
         }
     }
 
-    /// <summary>Continues after a stream that fails. At the end, checks whether the copied streams have got more messages, or their copies lack some.</summary>
-    private async Task<int> CopyAsync(string[] names, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
+    /// <summary>Continues after a stream that fails. Compares only when all are there, since a new stream can make its origin drop messages.</summary>
+    private async Task<int> CopyAsync(string[] names, Servers servers, CopyComparison comparison, CancellationToken cancellation)
     {
-        var (copied, failed) = (new Dictionary<string, ulong>(StringComparer.Ordinal), new List<string>());
+        var (copied, failed) = (new Dictionary<string, ulong>(StringComparer.Ordinal), new SortedSet<string>(StringComparer.Ordinal));
+        var infos = new OrderedDictionary<string, JsonNode>(StringComparer.Ordinal);
         foreach (var name in names)
+        {
+            await TryAsync(name, async () => infos[name] = await servers.Source.AskAsync($"STREAM.INFO.{name}", body: null, cancellation));
+        }
+
+        var isToNats = servers.Target.NatsVersion is not null;
+        foreach (var (name, info) in infos.OrderBy(stream => TurnOf(stream.Value, isToNats)))
+        {
+            await TryAsync(name, async () =>
+            {
+                await RequireVersionAsync(name, info, servers, cancellation);
+                (var line, copied[name]) = await CopyAsync(name, servers, cancellation);
+                await console.Output.WriteLineAsync(PayloadText.Escape($"{name}: {line}"), CancellationToken.None);
+            });
+        }
+
+        foreach (var (copy, origin) in isToNats ? await comparison.WaitForOriginsAsync(copied.ContainsKey, cancellation) : [])
+        {
+            var reason = $"{copy} has not reached its origin {origin} there, which would drop new messages";
+            await TryAsync(copied.ContainsKey(copy) ? copy : origin, () => throw new IOException(reason));
+        }
+
+        foreach (var (name, last) in copied)
+        {
+            await TryAsync(name, async () =>
+            {
+                if (await comparison.FindDifferenceAsync(name, last, cancellation) is { } difference)
+                {
+                    throw new IOException(difference);
+                }
+
+                if (name == ServerStreams.MqttRetained && isToNats)
+                {
+                    var restored = await servers.Target.AskAsync($"STREAM.INFO.{name}", body: null, cancellation);
+                    await servers.Target.ConvertRetainedAsync(CountOf(restored), cancellation);
+                }
+            });
+        }
+
+        return failed.Count == 0
+            ? AdminExitCode.Done
+            : await console.FailAsync($"Not whole; delete them there, and copy them again by name: {string.Join(' ', failed)}", AdminExitCode.Refused);
+
+        async Task TryAsync(string name, Func<Task> step)
         {
             try
             {
-                var (line, last) = await CopyAsync(name, source, target, cancellation);
-                copied[name] = last;
-                await console.Output.WriteLineAsync(PayloadText.Escape($"{name}: {line}"), CancellationToken.None);
+                await step();
             }
             catch (IOException exception)
             {
@@ -87,98 +127,61 @@ internal sealed class CopyCommand(MessagingConsole console)
                 await console.Errors.WriteLineAsync(PayloadText.Escape($"{name}: {exception.Message}"), CancellationToken.None);
             }
         }
-
-        foreach (var (name, last) in copied)
-        {
-            if (await FindDifferenceAsync(name, last, source, target, cancellation) is { } difference)
-            {
-                failed.Add(name);
-                await console.Errors.WriteLineAsync(PayloadText.Escape($"{name}: {difference}"), CancellationToken.None);
-            }
-        }
-
-        return failed.Count == 0
-            ? AdminExitCode.Done
-            : await console.FailAsync($"Not whole; delete them there, and copy them again by name: {string.Join(' ', failed)}", AdminExitCode.Refused);
     }
 
-    /// <summary>A restore can succeed and still drop messages, as nats-server does with some that have a TTL of their own or follow a first_seq.</summary>
-    private static async Task<string?> FindDifferenceAsync(
-        string name, ulong last, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
+    /// <summary>
+    /// A stream of interest keeps messages for the mirrors and sources that it knows. Bayou knows them by their settings, so they come first. nats-server
+    /// knows them by their consumers, so they follow their origins, and those that have messages left to take come before the others.
+    /// </summary>
+    private static int TurnOf(JsonNode info, bool isToNats)
     {
-        var there = CountOf(await target.AskAsync($"STREAM.INFO.{name}", body: null, cancellation));
-        for (var comparisons = 1; ; comparisons++)
-        {
-            var here = await source.AskAsync($"STREAM.INFO.{name}", body: null, cancellation);
-            if (LastOf(here) != last)
-            {
-                return "it got more messages while it was copied";
-            }
-
-            if (CountOf(here) <= there || comparisons == MaxComparisons)
-            {
-                return CountOf(here) <= there ? null : $"the other server has kept only {there} of its {CountOf(here)} messages";
-            }
-
-            await Task.Delay(Pause, TimeProvider.System, cancellation);
-        }
+        var origins = (info["sources"] as JsonArray ?? []).Append(info["mirror"]).OfType<JsonNode>().ToList();
+        return origins is [] ? 0
+            : !isToNats ? -1
+            : origins.Exists(static origin => origin["error"] is not null || (ulong?)origin["lag"] > 0) ? 1
+            : 2;
     }
 
-    private static async Task<(string Line, ulong Last)> CopyAsync(string name, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
+    private static async Task<(string Line, ulong Last)> CopyAsync(string name, Servers servers, CancellationToken cancellation)
     {
-        await RequireVersionAsync(name, source, target, cancellation);
         await using var backup = new FileStream(Path.GetTempFileName(), FileMode.Open, FileAccess.ReadWrite, FileShare.None, 4096, FileOptions.DeleteOnClose);
-        var saved = await source.SaveAsync(name, backup, cancellation);
+        var saved = await servers.Source.SaveAsync(name, backup, cancellation);
         var config = saved["config"]!.DeepClone();
 
         // nats-server restores only files, and would make an empty stream of one in memory.
         var wasInMemory = (string?)config["storage"] == "memory";
         config["storage"] = "file";
         backup.Position = 0;
-        await target.RestoreAsync(name, config, saved["state"]!, backup, cancellation);
-        await RequirePositionsAsync(name, source, target, cancellation);
+        await servers.Target.RestoreAsync(name, config, saved["state"]!, backup, cancellation);
 
-        // The limits and origins of the new stream act at once, so the counts may differ. A lower last sequence is always an error.
-        var restored = await target.AskAsync($"STREAM.INFO.{name}", body: null, cancellation);
-        if (name == ServerStreams.MqttRetained && target.NatsVersion is not null)
-        {
-            await target.ConvertRetainedAsync(CountOf(restored), cancellation);
-        }
-
-        var (messages, consumers) = (Count("messages"), Count("consumer_count"));
-        return LastOf(restored) < LastOf(saved) ? throw new IOException($"the copy ends at sequence {LastOf(restored)}, and not at {LastOf(saved)}")
-            : ($"{messages} messages, {consumers} consumers{(wasInMemory ? ", now with file storage" : "")}", LastOf(saved));
+        // The limits and origins of the new stream act at once, so the counts may differ.
+        var restored = await servers.Target.AskAsync($"STREAM.INFO.{name}", body: null, cancellation);
+        var line = $"{Count("messages")} messages, {Count("consumer_count")} consumers{(wasInMemory ? ", now with file storage" : "")}";
+        return (line, (ulong)saved["state"]!["last_seq"]!);
 
         string Count(string field) => ((ulong?)restored["state"]![field] ?? 0, (ulong?)saved["state"]![field] ?? 0) is var (there, here) && there == here
             ? $"{there}"
             : $"{there} of {here}";
     }
 
-    /// <summary>Refuses a stream that an older nats-server would restore and count in full, and then not serve.</summary>
-    private static async Task RequireVersionAsync(string stream, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
+    /// <summary>Refuses a stream by which an older nats-server would do harm later, when the comparison is over.</summary>
+    private static async Task RequireVersionAsync(string stream, JsonNode info, Servers servers, CancellationToken cancellation)
     {
-        if (target.NatsVersion is not { Major: 2, Minor: < 14 and var minor })
+        if (servers.Target.NatsVersion is not { Major: 2, Minor: < 14 and var minor })
         {
             return;
         }
 
-        var info = await source.AskAsync($"STREAM.INFO.{stream}", body: null, cancellation);
         if (minor < 10 && stream == ServerStreams.MqttRetained)
         {
             throw new IOException("nats-server 2.9 would refuse all clients of MQTT beside it: use 2.10 or later, or go on without retained messages");
-        }
-
-        if (minor < 10 && CountOf(info) > 0 && (ulong)info["state"]!["first_seq"]! + CountOf(info) <= LastOf(info))
-        {
-            throw new IOException("nats-server 2.9 cannot read the messages behind a deleted one: use 2.10 or later");
         }
 
         // There, a source that cannot store a message gives up its consumer, and a stream of interest then drops what only that one wanted.
         foreach (var origin in (info["sources"] as JsonArray ?? []).Where(static origin => origin!["external"] is null && origin["error"] is not null))
         {
             var name = (string)origin!["name"]!;
-            if ((await source.ListAsync(cancellation)).Contains(name, StringComparer.Ordinal)
-                && await source.AskAsync($"STREAM.INFO.{name}", body: null, cancellation) is var other
+            if (servers.SourceStreams.Contains(name) && await servers.Source.AskAsync($"STREAM.INFO.{name}", body: null, cancellation) is var other
                 && (string?)other["config"]!["retention"] == "interest" && CountOf(other) > 0)
             {
                 throw new IOException($"it has yet to take messages of {name}, which nats-server drops before 2.14: make room for them first");
@@ -186,26 +189,7 @@ internal sealed class CopyCommand(MessagingConsole console)
         }
     }
 
-    /// <summary>nats-server starts a consumer with memory storage where its settings say, which for some is the present end of the stream.</summary>
-    private static async Task RequirePositionsAsync(string stream, StreamTransfer source, StreamTransfer target, CancellationToken cancellation)
-    {
-        foreach (var consumer in await source.ListConsumersAsync(stream, cancellation))
-        {
-            var (name, config) = ((string)consumer["name"]!, consumer["config"]!);
-
-            // Clients create their ordered consumers and watchers again.
-            var lasts = config["durable_name"] is not null || (string?)config["ack_policy"] != "none";
-            if (lasts && (bool?)config["mem_storage"] == true && (string?)config["deliver_policy"] is "new" or "last" or "last_per_subject"
-                && OwedTo(consumer) is > 0 and var owed && OwedTo(await target.AskAsync($"CONSUMER.INFO.{stream}.{name}", body: null, cancellation)) < owed)
-            {
-                throw new IOException($"consumer {name} has memory storage, and would pass over messages there: let it finish its {owed} first, or delete it");
-            }
-        }
-
-        static ulong OwedTo(JsonNode consumer) => ((ulong?)consumer["num_pending"] ?? 0) + ((ulong?)consumer["num_ack_pending"] ?? 0);
-    }
-
     private static ulong CountOf(JsonNode info) => (ulong?)info["state"]!["messages"] ?? 0;
 
-    private static ulong LastOf(JsonNode info) => (ulong)info["state"]!["last_seq"]!;
+    private sealed record Servers(StreamTransfer Source, StreamTransfer Target, HashSet<string> SourceStreams);
 }

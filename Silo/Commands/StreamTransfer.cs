@@ -25,9 +25,6 @@ internal sealed class StreamTransfer(NatsConnection nats, TimeSpan? timeout)
     public async Task<string[]> ListAsync(CancellationToken cancellation) =>
         [.. (await ReadPagesAsync("STREAM.NAMES", "streams", cancellation)).Select(static name => (string)name!)];
 
-    public Task<List<JsonNode>> ListConsumersAsync(string stream, CancellationToken cancellation) =>
-        ReadPagesAsync($"CONSUMER.LIST.{stream}", "consumers", cancellation);
-
     public Task<JsonNode> AskAsync(string request, JsonNode? body, CancellationToken cancellation) =>
         RequestAsync($"$JS.API.{request}", body is null ? [] : Encoding.UTF8.GetBytes(body.ToJsonString()), Timeout, cancellation);
 

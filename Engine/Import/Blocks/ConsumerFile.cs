@@ -9,15 +9,15 @@ public sealed class ConsumerFile
     private const byte Magic = 22;
 
     /// <summary>All deliveries up to this number are acknowledged.</summary>
-    public ulong AckedDeliveries { get; internal set; }
+    public ulong AckedDeliveries { get; set; }
 
     /// <summary>All messages up to this sequence are acknowledged or given up.</summary>
-    public ulong AckedSequence { get; internal set; }
+    public ulong AckedSequence { get; set; }
 
-    public ulong Deliveries { get; internal set; }
+    public ulong Deliveries { get; set; }
 
     /// <summary>The consumer goes on after this sequence.</summary>
-    public ulong LastSent { get; internal set; }
+    public ulong LastSent { get; set; }
 
     /// <summary>Sequences of the messages that wait for their acks.</summary>
     public SortedSet<ulong> Pending { get; } = [];
@@ -79,5 +79,41 @@ public sealed class ConsumerFile
         }
 
         return state;
+    }
+
+    /// <summary>Makes a file of version 2. The pending messages count as the deliveries that follow the floor.</summary>
+    public byte[] Write()
+    {
+        using var bytes = new MemoryStream();
+        using var writer = new BinaryWriter(bytes);
+        writer.Write([Magic, 2]);
+        Add(AckedDeliveries, AckedSequence, Deliveries, LastSent, (ulong)Pending.Count);
+        if (Pending.Count > 0)
+        {
+            // The time from which the others count.
+            Add(0);
+        }
+
+        foreach (var (place, sequence) in Pending.Index())
+        {
+            var time = -WaitsBegun.GetValueOrDefault(sequence);
+            Add(unchecked(sequence - AckedSequence), (ulong)place + 1, unchecked((ulong)((time << 1) ^ (time >> 63))));
+        }
+
+        Add((ulong)Redeliveries.Count);
+        foreach (var (sequence, count) in Redeliveries)
+        {
+            Add(unchecked(sequence - AckedSequence), count);
+        }
+
+        return bytes.ToArray();
+
+        void Add(params ReadOnlySpan<ulong> numbers)
+        {
+            foreach (var number in numbers)
+            {
+                writer.Write7BitEncodedInt64(unchecked((long)number));
+            }
+        }
     }
 }

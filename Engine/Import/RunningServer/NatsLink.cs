@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Text;
@@ -115,7 +114,7 @@ public sealed class NatsLink : IAsyncDisposable
     /// <summary>Subscribes with a handler that gets header blocks as they were sent. It runs on the reading thread.</summary>
     public Task<IAsyncDisposable> ListenAsync(string subject, RawHandler handler) => UseAsync<IAsyncDisposable>(async () =>
     {
-        var listener = new Listener(_connection, subject, handler);
+        var listener = new RawListener(_connection, subject, handler);
         await _connection.AddSubAsync(listener, Ended);
         return listener;
     });
@@ -212,22 +211,6 @@ public sealed class NatsLink : IAsyncDisposable
         {
             // The handler failed on a message. The owner learns through Ended that it has to reconnect, and is then sent that message again.
             await _ended.CancelAsync();
-        }
-    }
-
-    private sealed class Listener(INatsConnection connection, string subject, RawHandler handler)
-        : NatsSubBase(connection, connection.SubscriptionManager, subject, queueGroup: null, opts: null), IAsyncDisposable
-    {
-        protected override ValueTask ReceiveInternalAsync(
-            string subject, string? replyTo, ReadOnlySequence<byte>? headersBuffer, ReadOnlySequence<byte> payloadBuffer)
-        {
-            handler(subject, replyTo ?? "", headersBuffer?.ToArray() ?? [], payloadBuffer.ToArray());
-            return ValueTask.CompletedTask;
-        }
-
-        protected override void TryComplete()
-        {
-            // There is no queue to complete.
         }
     }
 }

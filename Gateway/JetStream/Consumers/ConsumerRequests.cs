@@ -414,6 +414,7 @@ internal sealed class ConsumerRequests(
             consumer.ShownFloor?.Deliveries ?? consumer.AckFloorCount, consumer.ShownFloor?.Sequence ?? consumer.AckFloor, consumer.LastAckTime),
         Position = new(consumer.AckFloorCount, consumer.AckFloor, consumer.FirstGivenUp <= consumer.AckFloor ? consumer.FirstGivenUp : 0),
         Progress = consumer.Progress,
+        EarlierPending = consumer.EarlierPending,
         AckPendingCount = consumer.AckPendingCount,
         RedeliveredCount = consumer.RedeliveredCount,
         WaitingCount = consumer.WaitingCount,

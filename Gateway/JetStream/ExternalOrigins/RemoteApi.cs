@@ -50,6 +50,9 @@ internal sealed class RemoteApi(IRemoteConnection connection, string prefix, str
     public static T Require<T>(T answer)
         where T : RemoteAnswer => answer.Error is { } error ? throw new IOException($"{error.Description} ({error.ErrorCode})") : answer;
 
+    /// <summary>A subject for deliveries, to which the user of the connection may subscribe.</summary>
+    public string NewSubject() => $"{inboxes}.{NewName()}";
+
     /// <summary>Sends a request such as <c>STREAM.INFO.ORDERS</c>, and returns its answer, which may be a refusal.</summary>
     /// <exception cref="UnansweredException">There is no answer.</exception>
     /// <exception cref="IOException">The answer is not one of the API.</exception>

@@ -110,6 +110,44 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         return settings with { Start = ConsumerStart.Sequence, StartAfter = stream.State.Last - Math.Min(stream.State.Last, span) };
     }
 
+    /// <summary>Whether the copy has so many messages for a consumer from its start on. True if the copy is gone, since it cannot be finished then.</summary>
+    public async Task<bool> SelectsAsync(OldStream stream, ConsumerSettings consumer, ulong wanted)
+    {
+        var copy = await streams.Account.FindAsync(stream.Name);
+        var request = new ExcerptRequest(consumer.StartAfter, consumer.Start == ConsumerStart.Time ? consumer.StartTime : 0, consumer.Filters, string.Empty);
+        var count = 0UL;
+        while (count < wanted && copy is not null && await LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).CopyAsync(request)) is { } excerpt)
+        {
+            count += (ulong)excerpt.Messages.Length;
+            if (consumer.Filters is [] || excerpt.PendingCount == 0)
+            {
+                return count + excerpt.PendingCount >= wanted;
+            }
+
+            request = request with { After = excerpt.Last, Since = 0 };
+        }
+
+        return true;
+    }
+
+    /// <summary>The messages of a copy behind one sequence, up to another, as they are stored.</summary>
+    /// <exception cref="IOException">The copy is gone.</exception>
+    public async IAsyncEnumerable<StoredMessage> ReadCopyAsync(OldStream stream, ulong after, ulong last)
+    {
+        var copy = await streams.Account.FindAsync(stream.Name) ?? throw new IOException(NoCopy);
+        while (after < last)
+        {
+            var request = new ExcerptRequest(after, Since: 0, Filters: [], Copier: string.Empty);
+            var excerpt = await LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).CopyAsync(request)) ?? throw new IOException(NoCopy);
+            foreach (var message in excerpt.Messages.Where(message => message.Sequence <= last))
+            {
+                yield return message;
+            }
+
+            after = excerpt.Last > after ? excerpt.Last : last;
+        }
+    }
+
     /// <inheritdoc cref="IRemoteStreams.FinishMoveAsync"/>
     public async Task<string?> FinishAsync(StreamSettings copy, StreamHandover handover, bool dryRun)
     {
@@ -140,26 +178,6 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             [ChannelMetadataKeys.Copying] = "on",
         };
         return SettingsCodec.ToSettings(config with { Metadata = marked }, channel, created).ForMove();
-    }
-
-    /// <summary>Whether the copy has so many messages for a consumer from its start on. True if the copy is gone, since it cannot be finished then.</summary>
-    private async Task<bool> SelectsAsync(OldStream stream, ConsumerSettings consumer, ulong wanted)
-    {
-        var copy = await streams.Account.FindAsync(stream.Name);
-        var request = new ExcerptRequest(consumer.StartAfter, consumer.Start == ConsumerStart.Time ? consumer.StartTime : 0, consumer.Filters, string.Empty);
-        var count = 0UL;
-        while (count < wanted && copy is not null && await LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).CopyAsync(request)) is { } excerpt)
-        {
-            count += (ulong)excerpt.Messages.Length;
-            if (consumer.Filters is [] || excerpt.PendingCount == 0)
-            {
-                return count + excerpt.PendingCount >= wanted;
-            }
-
-            request = request with { After = excerpt.Last, Since = 0 };
-        }
-
-        return true;
     }
 
     private async Task<string?> BeginAsync(OldStream old, StreamConfig config, bool dryRun)

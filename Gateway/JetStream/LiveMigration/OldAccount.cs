@@ -1,9 +1,9 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Import.Blocks;
 using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.LiveMigration;
@@ -14,29 +14,16 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
     /// <summary>The other server lists deleted sequences in one answer. If there are more than this, its messages are walked through instead.</summary>
     private const int MaxListed = 500_000;
 
-    public async Task<Dictionary<string, OldStream?>> ListAsync(CancellationToken end)
-    {
-        var streams = new Dictionary<string, OldStream?>(StringComparer.Ordinal);
-        foreach (var page in await ReadPagesAsync("STREAM.LIST", end))
-        {
-            foreach (var stream in page.Streams.Select(ToOld))
-            {
-                streams[stream.Name] = stream;
-            }
+    /// <summary>Clients are away while a copy is compared, so of a large stream only the newest messages are: this many, or about these bytes.</summary>
+    private const ulong MaxCompared = 10_000;
 
-            foreach (var name in page.Missing)
-            {
-                streams.TryAdd(name, null);
-            }
-        }
+    private const ulong MaxComparedBytes = 16 << 20;
 
-        return streams;
-    }
+    private readonly OldLists _lists = new(api);
 
-    public async Task<OldStream?> FindAsync(string name, CancellationToken end) =>
-        await api.AskAsync<RemoteStream>($"STREAM.INFO.{name}", "", end) is var info && info.Error?.ErrorCode == ApiErrors.StreamNotFound.ErrorCode
-            ? null
-            : ToOld(RemoteApi.Require(info));
+    public Task<Dictionary<string, OldStream?>> ListAsync(CancellationToken end) => _lists.ListAsync(end);
+
+    public Task<OldStream?> FindAsync(string name, CancellationToken end) => _lists.FindAsync(name, end);
 
     public IAsyncEnumerable<StoredMessage[]> ReadAsync(OldStream stream, ulong after, CancellationToken end) =>
         OldMessages.ReadAsync(api, stream, after, needsPayloads: true, end).Select(messages => messages.Select(stored.Seal).ToArray());
@@ -77,10 +64,22 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
     public Task<string?> PutCopyAsync(OldStream stream, bool dryRun) => here.PutAsync(stream, dryRun);
 
-    public async Task<StreamHandover> ReadHandoverAsync(OldStream stream, IReadOnlyDictionary<string, OldStream?> all, CancellationToken end)
+    public Task<string?> CompareCopyAsync(OldStream stream, CancellationToken end)
     {
-        var origins = await new OldOrigins(account, api, ListConsumersAsync).ReadAsync(stream, all, end);
-        var consumers = (await ListConsumersAsync(stream, end)).Select(static info => (Info: info, Config: MovingStreams.ReadConsumer(info)))
+        var (state, bytes) = (stream.State, (ulong)stream.Bytes);
+        var count = Math.Clamp(MaxComparedBytes / Math.Max(1, bytes / Math.Max(1, state.Messages)), 1, MaxCompared);
+        var comparison = new MessageComparison(
+            MessageComparison.ReaderOf(api, stream, end), (after, last) => here.ReadCopyAsync(stream, after, last).Select(stored.Open), api.Time);
+        return comparison.FindDifferenceAsync(state.Messages <= count ? 0 : state.Last - Math.Min(state.Last, count), state.Last, end);
+    }
+
+    public Task<Dictionary<string, byte[]>> ReadProgressAsync(OldStream stream, CancellationToken end) => OldProgress.ReadAsync(api, stream, end);
+
+    public async Task<StreamHandover> ReadHandoverAsync(
+        OldStream stream, IReadOnlyDictionary<string, OldStream?> all, Func<Task<Dictionary<string, byte[]>>> readProgress, CancellationToken end)
+    {
+        var origins = await new OldOrigins(account, api, _lists.ListConsumersAsync).ReadAsync(stream, all, end);
+        var consumers = (await _lists.ListConsumersAsync(stream, end)).Select(static info => (Info: info, Config: MovingStreams.ReadConsumer(info)))
             .Where(consumer => Lasts(consumer.Config) && !IsOfMqttServer(stream, consumer.Info) && !IsOfLocalCopy(consumer.Config, stream, all)).ToList();
 
         // The reader of a consumer that a mirror or source names is the old server itself.
@@ -88,14 +87,32 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
             .SelectMany(static copy => MovingStreams.ReadStream(copy!.Config).Origins)
             .Where(origin => origin.External is null && origin.Name == stream.Name).Select(static origin => origin.Consumer?.Name).ToList();
         var ofClients = consumers.FindAll(one => !named.Contains(one.Info.Name));
-        var (carried, rewound) = (new List<ConsumerSettings>(), new HashSet<string>(StringComparer.Ordinal));
+        var unsure = ofClients.FindAll(one => MayOweMoreThanItsFloorShows(stream, one.Info, one.Config));
+        var files = unsure is [] ? [] : await readProgress();
+
+        // A cluster saves floors in place of the lists, or a replica that lags.
+        var listed = unsure.Where(one => files.TryGetValue(one.Info.Name, out var file) && ConsumerFile.Read(file) is var saved
+                && (ulong)saved.Pending.Count >= one.Info.AckPendingCount && (ulong)saved.Redeliveries.Count >= one.Info.RedeliveredCount)
+            .Select(static one => one.Info.Name).ToHashSet(StringComparer.Ordinal);
+        var byFloor = ofClients.FindAll(one => !listed.Contains(one.Info.Name));
+        var unlisted = unsure.Select(static one => one.Info.Name).Except(listed, StringComparer.Ordinal).ToHashSet(StringComparer.Ordinal);
+        var (carried, rewound, lacking) = (new List<ConsumerSettings>(), new HashSet<string>(StringComparer.Ordinal), new List<string>());
         foreach (var (info, config) in consumers)
         {
             var settings = here.ToSettings(stream, info, config);
-            if (await here.TryRewindAsync(stream, info, config, settings) is { } earlier)
+            if (listed.Contains(info.Name))
+            {
+                settings = settings with { StartProgress = files[info.Name] };
+            }
+            else if (await here.TryRewindAsync(stream, info, config, settings) is { } earlier)
             {
                 settings = earlier;
                 rewound.Add(info.Name);
+            }
+
+            if (unlisted.Contains(info.Name) && !await here.SelectsAsync(stream, settings, info.PendingCount + info.AckPendingCount))
+            {
+                lacking.Add(info.Name);
             }
 
             carried.Add(settings);
@@ -108,8 +125,10 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
             Bytes = stream.Bytes,
             InUse = [.. ofClients.Where(static one => !one.Config.Sourcing && (one.Info.PushBound || one.Info.WaitingCount > 0))
                 .Select(static one => one.Info.Name)],
-            Repeating = [.. ofClients.Where(one => Repeats(stream, one.Info, one.Config)).Select(static one => one.Info.Name)],
-            Rewinding = [.. ofClients.Where(one => rewound.Contains(one.Info.Name) || Rewinds(stream, one.Info, one.Config))
+            Unlisted = [.. unlisted],
+            Lacking = [.. lacking],
+            Repeating = [.. byFloor.Where(one => Repeats(stream, one.Info, one.Config)).Select(static one => one.Info.Name)],
+            Rewinding = [.. byFloor.Where(one => rewound.Contains(one.Info.Name) || Rewinds(stream, one.Info, one.Config))
                 .Select(static one => one.Info.Name)],
         };
     }
@@ -118,6 +137,14 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
     /// <summary>Whether a consumer is worth copying. Clients recreate their ordered consumers and watchers themselves.</summary>
     private static bool Lasts(ConsumerConfig config) => !SettingsCodec.IsVolatile(config);
+
+    /// <summary>
+    /// A consumer that goes on at its ack floor passes over the pending messages of a former filter, and nothing shows whether it has had one. The floor also
+    /// lies behind messages that were given up, which a stream of interest or a work queue has to keep.
+    /// </summary>
+    private static bool MayOweMoreThanItsFloorShows(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
+        (consumer.AckPendingCount > 0 && config.Filters is not ([] or [">"]))
+        || (stream.RemovesAcknowledged && config.MaxDeliveries > 0 && consumer.RedeliveredCount > 0);
 
     /// <summary>Whether a nats-server follows its retained messages by this consumer, which it does for as long as it runs.</summary>
     private static bool IsOfMqttServer(OldStream stream, RemoteConsumer consumer) =>
@@ -134,47 +161,7 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
     private static bool GetsMoreThanPending(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
         consumer.Delivered.Stream - MovingStreams.FloorOf(stream, consumer, config) > consumer.AckPendingCount;
 
-    private static OldStream ToOld(RemoteStream info)
-    {
-        var (config, state) = (RemoteApi.Read<StreamConfig>(info.Config), info.State);
-        string[] origins = [.. config.Origins.Where(static origin => origin.External is null).Select(static origin => origin.Name)];
-        var held = new OldState(state.Messages, state.FirstSequence, state.LastSequence, Math.Max(0, UnixTime.ToNanoseconds(state.LastTime)));
-        return new OldStream(config.Name, UnixTime.ToNanoseconds(info.Created), info.Config.GetRawText(), held)
-        {
-            Origins = origins,
-            FirstTimestamp = state.Messages == 0 ? 0 : UnixTime.ToNanoseconds(state.FirstTime),
-            RemovesAcknowledged = config.Retention != RetentionPolicy.Limits,
-            ConsumerCount = state.ConsumerCount,
-            Bytes = long.CreateSaturating(state.Bytes),
-        };
-    }
-
     /// <summary>Whether nats-server made the consumer for a mirror or source of the same account. Here it would only keep every message.</summary>
     private bool IsOfLocalCopy(ConsumerConfig config, OldStream stream, IReadOnlyDictionary<string, OldStream?> all) =>
         OldOrigins.FindCopy(config, account) is { } copy && all.GetValueOrDefault(copy)?.Origins.Contains(stream.Name) == true;
-
-    private async Task<List<RemoteConsumer>> ListConsumersAsync(OldStream stream, CancellationToken end)
-    {
-        var pages = stream.ConsumerCount == 0 ? [] : await ReadPagesAsync($"CONSUMER.LIST.{stream.Name}", end);
-        return pages.SelectMany(static page => page.Missing).FirstOrDefault() is { } silent
-            ? throw new IOException($"consumer {silent} of stream {stream.Name} does not answer")
-            : [.. pages.SelectMany(static page => page.Consumers)];
-    }
-
-    private async Task<List<RemotePage>> ReadPagesAsync(string request, CancellationToken end)
-    {
-        var (pages, offset) = (new List<RemotePage>(), 0);
-        do
-        {
-            var body = string.Create(CultureInfo.InvariantCulture, $$"""{"offset":{{offset}}}""");
-            var page = RemoteApi.Require(await api.AskAsync<RemotePage>(request, body, end));
-            var count = page.Streams.Count + page.Consumers.Count + page.Missing.Count;
-            pages.Add(page);
-
-            // Entries move between the pages when one is added or removed.
-            offset += page.Total == pages[0].Total && (count > 0 || page.Total == 0) ? count : throw new IOException($"{request} changed while it was read");
-        }
-        while (offset < pages[0].Total);
-        return pages;
-    }
 }

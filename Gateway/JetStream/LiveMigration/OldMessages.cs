@@ -71,7 +71,7 @@ internal static class OldMessages
     private static async IAsyncEnumerable<List<StoredMessage>> ConsumeAsync(
         RemoteApi api, OldStream stream, ulong after, bool needsPayloads, [EnumeratorCancellation] CancellationToken end)
     {
-        var config = PushSession.Reading($"BAYOU_{RemoteApi.NewName()}", $"_INBOX.{RemoteApi.NewName()}") with
+        var config = PushSession.Reading($"BAYOU_{RemoteApi.NewName()}", api.NewSubject()) with
         {
             DeliverPolicy = DeliverPolicy.ByStartSequence,
             StartSequence = after + 1,

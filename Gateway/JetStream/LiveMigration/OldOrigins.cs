@@ -144,10 +144,11 @@ internal sealed class OldOrigins(string account, RemoteApi api, Func<OldStream, 
             .Where(one => source.Consumer.Length > 0
                 ? one.Info.Name == source.Consumer
                 : FindCopy(one.Config, account) == stream.Name && AreSame(one.Config.Filters, source.Filters))
-            .Max(static one => (ulong?)FloorOf(one.Info, one.Config));
+            .Max(static one => (ulong?)HighestFloorOf(one.Info, one.Config));
 
-        // Some versions show no floor before the first ack, and the messages before the start were not copied.
-        static ulong FloorOf(RemoteConsumer info, ConsumerConfig config) => info.AckFloor.Stream > 0 || config.DeliverPolicy == DeliverPolicy.All
+        // Some versions show no floor before the first ack. A client's consumer then gets the lowest that is possible, so that it misses nothing. Here that
+        // would remove messages from before the start, which were not copied.
+        static ulong HighestFloorOf(RemoteConsumer info, ConsumerConfig config) => info.AckFloor.Stream > 0 || config.DeliverPolicy == DeliverPolicy.All
             ? info.AckFloor.Stream
             : info.Delivered.Stream - Math.Min(info.Delivered.Stream, info.AckPendingCount);
     }

@@ -3,6 +3,7 @@ using System.Text.Json.Serialization;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Loading;
+using Bayou.Import.Blocks;
 
 namespace Bayou.Gateway.JetStream.Protocol;
 
@@ -70,10 +71,42 @@ internal sealed record ArchiveConsumerState
 {
     public SequenceInfo AckFloor { get; init => field = value ?? new(); } = new();
 
+    public SequenceInfo Delivered { get; init => field = value ?? new(); } = new();
+
+    /// <summary>By sequence. A cluster lists none, and has its floor of acks as the last delivery.</summary>
+    public Dictionary<string, ArchivePending?>? Pending { get; init; }
+
     /// <summary>Delivery counts by sequence. One below the floor of acks marks a message that was given up.</summary>
     public Dictionary<string, ulong>? Redelivered { get; init; }
 
-    public ConsumerPosition ToPosition() => new(AckFloor.Consumer, AckFloor.Stream, (Redelivered?.Keys.AsEnumerable() ?? [])
-        .Select(static key => ulong.TryParse(key, CultureInfo.InvariantCulture, out var sequence) ? sequence : ulong.MaxValue)
-        .Where(sequence => sequence <= AckFloor.Stream).DefaultIfEmpty().Min());
+    /// <summary>The file that earlier versions of nats-server put into a backup for this state.</summary>
+    public byte[] ToFile()
+    {
+        var file = new ConsumerFile
+        {
+            AckedDeliveries = AckFloor.Consumer,
+            AckedSequence = AckFloor.Stream,
+            Deliveries = Math.Max(AckFloor.Consumer, Delivered.Consumer),
+            LastSent = Math.Max(AckFloor.Stream, Delivered.Stream),
+        };
+        foreach (var (sequence, pending) in BySequence(Pending))
+        {
+            file.Pending.Add(sequence);
+            file.WaitsBegun[sequence] = (pending?.Timestamp ?? 0) / 1_000_000_000;
+        }
+
+        foreach (var (sequence, count) in BySequence(Redelivered))
+        {
+            file.Redeliveries[sequence] = count;
+        }
+
+        return file.Write();
+    }
+
+    private static IEnumerable<(ulong Sequence, T Value)> BySequence<T>(Dictionary<string, T>? listed) => (listed ?? []).Select(static one =>
+        (ulong.TryParse(one.Key, CultureInfo.InvariantCulture, out var sequence) ? sequence : throw new InvalidDataException("a consumer is damaged"),
+            one.Value));
 }
+
+/// <param name="Timestamp">When the ack wait of a message began, in Unix nanoseconds.</param>
+internal sealed record ArchivePending([property: JsonPropertyName("Timestamp")] long Timestamp);

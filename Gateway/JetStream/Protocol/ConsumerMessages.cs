@@ -27,6 +27,10 @@ internal sealed record ConsumerInfo
     [JsonIgnore]
     public byte[]? Progress { get; init; }
 
+    /// <inheritdoc cref="ConsumerStats.EarlierPending"/>
+    [JsonIgnore]
+    public ulong[]? EarlierPending { get; init; }
+
     /// <summary>All messages up to this position are acknowledged.</summary>
     public required SequenceInfo AckFloor { get; init; }
 

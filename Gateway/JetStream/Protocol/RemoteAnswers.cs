@@ -61,6 +61,9 @@ internal sealed record RemoteConsumer : RemoteAnswer
     [JsonPropertyName("num_ack_pending")]
     public ulong AckPendingCount { get; init; }
 
+    [JsonPropertyName("num_redelivered")]
+    public ulong RedeliveredCount { get; init; }
+
     [JsonPropertyName("num_waiting")]
     public int WaitingCount { get; init; }
 

@@ -169,7 +169,8 @@ internal sealed class StreamBackupReader
             {
                 CountConsumer(name, entry.Payload);
                 var consumer = ReadDescription<ArchiveConsumer>(entry.Payload, out _);
-                Consumers[name] = new ArchivedConsumer(consumer.Config, UnixTime.FromNanoseconds(entry.Timestamp), consumer.State.ToPosition());
+                var (created, file) = (UnixTime.FromNanoseconds(entry.Timestamp), consumer.State.ToFile());
+                Consumers[name] = new ArchivedConsumer(consumer.Config, created, ConsumerPosition.Read(file)) { Progress = file };
             }
         }
 

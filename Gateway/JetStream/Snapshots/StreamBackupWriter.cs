@@ -83,7 +83,8 @@ internal sealed class StreamBackupWriter : IDisposable
         var folder = $"obs/{consumer.Name}/";
         var head = $"""{HeadOf(consumer.Created)}"Name":{JsonValue.Create(consumer.Name).ToJsonString()},""";
         AddDescription(folder, $"{_stream}/{consumer.Name}", head, ApiJson.Write(consumer.Config with { IsShown = false }));
-        Add(folder + "o.dat", ConsumerPosition.Write(_keepsAcknowledged ? consumer.Position with { FirstGivenUp = 0 } : consumer.Position));
+        var position = _keepsAcknowledged ? consumer.Position with { FirstGivenUp = 0 } : consumer.Position;
+        Add(folder + "o.dat", ConsumerPosition.Write(position, consumer.EarlierPending ?? []));
         if (consumer.Progress is { } progress)
         {
             Add(folder + ArchivedConsumer.ProgressFile, progress);

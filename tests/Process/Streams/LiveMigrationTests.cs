@@ -320,7 +320,7 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         await TakeAsync(here, "OWED", acknowledges: [true, false]);
         var (exitCode, output) = await CopyAsync(server, await _servers.StartAsync(NatsServer, ""));
         Assert.Equal(1, exitCode);
-        Assert.Contains("OWED: consumer c has memory storage", output, StringComparison.Ordinal);
+        Assert.Contains("OWED: consumer c would pass over messages", output, StringComparison.Ordinal);
         Assert.Contains("copy them again by name: OWED\n", output, StringComparison.Ordinal);
         Assert.Equal(0, (await CopyAsync(server, await _servers.StartAsync(BayouServer, ""))).ExitCode);
     }
@@ -428,6 +428,70 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         var begun = TimeProvider.System.GetTimestamp();
         Assert.Equal(0, (await CopyAsync(server, again)).ExitCode);
         Assert.InRange(TimeProvider.System.GetElapsedTime(begun).TotalSeconds, 0, 2 * Count);
+    }
+
+    /// <summary>Such a stream is read back by consumers, and its last messages one by one.</summary>
+    [Fact]
+    public async Task Large_stream_with_odd_subjects_and_headers_is_found_equal_on_both_ways()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await there.CreateAsync("S");
+        await there.PublishAsync("S.\u00c3\u00bc", "first", "NATS/1.0\r\nb: 1\r\nNats-Msg-Id: one\r\na:2\r\nb: \u00ff\r\nBayou-Sender: me\r\n\r\n");
+        await there.PublishAsync("S.empty", "", "NATS/1.0\r\n\r\n");
+        await PublishAsync(there, "S", 1, 3_000);
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old), "key: \"a key for the new store\"");
+        await UntilAsync(await _servers.ConnectAsync(server), "S", static info => StateOf(info, "messages") == 3_002);
+
+        Assert.Equal((0, "Clients publish here from now on. Streams: 1, consumers: 0.\n"), await MirrorAsync(server, "finish"));
+        Assert.Equal((0, "S: 3002 messages, 0 consumers\n"), await CopyAsync(server, await _servers.StartAsync(NatsServer, "")));
+    }
+
+    /// <summary>The copy notices such a loss by its last message, unless that is gone from the old server when it looks again.</summary>
+    [Fact]
+    public async Task Finish_is_refused_if_the_old_server_has_given_the_copied_sequences_to_other_messages()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await FillAsync(there, "S", "", 1, 3);
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        await ExpectEqualAsync(there, await _servers.ConnectAsync(server), "S");
+        await Task.WhenAll(server.StopAsync(), old.StopAsync());
+        Directory.Delete(Path.Combine(old.Launch.Directory, "store/jetstream/$G/streams/S/msgs"), recursive: true);
+        there = await _servers.ConnectAsync(await _servers.RestartAsync(old));
+        await PublishAsync(there, "S", 4, 6);
+        await there.Connection.AskJetStreamAsync("STREAM.MSG.DELETE.S", """{"seq":3}""");
+        server = await _servers.RestartAsync(server);
+        var here = await _servers.ConnectAsync(server);
+        await here.ExpectAsync("S", "1 2");
+
+        Assert.Contains("S (message 1 is another one in the copy)", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
+        await here.Connection.AskJetStreamAsync("STREAM.DELETE.S");
+        await ExpectEqualAsync(there, here, "S");
+        Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
+    }
+
+    [Fact]
+    [Trait("Stage", "long")]
+    public async Task Without_the_right_to_take_backups_finish_names_the_consumers_that_may_have_messages_of_a_former_filter()
+    {
+        const string Denied = """password: a, permissions { publish { deny: "$JS.API.STREAM.SNAPSHOT.>" } }""";
+        var old = await _servers.StartAsync(NatsServer, Accounts.Replace("password: a", Denied, StringComparison.Ordinal));
+        var there = await _servers.ConnectAsync(old, "a");
+        await FillAsync(there, "S", "", 1, 1);
+        await there.PublishAsync("S.y", "2");
+        await there.PutConsumerAsync("S", "\"filter_subject\":\"S.x\",");
+        var first = await there.PullAsync("S");
+        await there.PutConsumerAsync("S", "\"filter_subject\":\"S.y\",");
+        await TakeAsync(there, "S", acknowledges: [false]);
+        var server = await _servers.StartAsync(BayouServer, Accounts + MirrorOf(Logins, old));
+        var here = await _servers.ConnectAsync(server, "a");
+        await ExpectEqualAsync(there, here, "S");
+
+        Assert.Contains("let them acknowledge what they have first: A/S > c.", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
+        await there.Connection.RequestAsync(first.ReplyTo, []);
+        Assert.Contains("are not delivered: A/S > c.", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
+        Assert.Equal("2", await TakeAsync(here, "S", acknowledges: [true]));
     }
 
     /// <summary>A power cut can take the messages of a stream, which then gives their sequences again. Its consumers stay where they were.</summary>

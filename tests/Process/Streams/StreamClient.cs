@@ -37,7 +37,10 @@ internal sealed class StreamClient(NatsConnection connection) : IAsyncDisposable
         for (var chunk = await inbox.NextAsync(); chunk.Payload.Length > 0; chunk = await inbox.NextAsync())
         {
             chunks.Add(chunk.Payload);
-            connection.Publish(chunk.ReplyTo, []);
+            if (chunk.ReplyTo.Length > 0)
+            {
+                connection.Publish(chunk.ReplyTo, []);
+            }
         }
 
         return async () =>

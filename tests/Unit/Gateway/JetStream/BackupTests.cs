@@ -172,6 +172,26 @@ public sealed class BackupTests
         Assert.Equal(new ConsumerPosition(9, 5, FirstGivenUp: 3), ConsumerPosition.Read(file));
     }
 
+    [Fact]
+    public void PendingMessagesFromBeforeTheFilter_AreListed_AndTheConsumerGoesOnBehindThem()
+    {
+        var file = ConsumerFile.Read(ConsumerPosition.Write(new ConsumerPosition(9, 5), earlier: [3, 6, 200]));
+        Assert.Equal((5UL, 200UL, 11UL, "6 200"), (file.AckedSequence, file.LastSent, file.Deliveries, string.Join(' ', file.Pending)));
+    }
+
+    [Fact]
+    public void StateInAnArchive_KeepsItsPendingMessagesWithTheirTimesAndCounts()
+    {
+        var json = """
+            {"state":{"delivered":{"consumer_seq":11,"stream_seq":8},"ack_floor":{"consumer_seq":9,"stream_seq":5},
+             "pending":{"6":{"Sequence":10,"Timestamp":7000000000}},"redelivered":{"3":4,"6":1}}}
+            """u8;
+        var bytes = ApiJson.Read<ArchiveConsumer>(json.ToArray()).State.ToFile();
+        var file = ConsumerFile.Read(bytes);
+        Assert.Equal((8UL, 6UL, 7L, 1UL), (file.LastSent, Assert.Single(file.Pending), file.WaitsBegun[6], file.Redeliveries[6]));
+        Assert.Equal(new ConsumerPosition(9, 5, FirstGivenUp: 3), ConsumerPosition.Read(bytes));
+    }
+
     /// <summary>The hash counts, too: nats-server drops a message with a wrong one.</summary>
     [Fact]
     public void AMessage_IsWrittenAsNatsServerDoes()
