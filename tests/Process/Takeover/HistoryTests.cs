@@ -19,8 +19,7 @@ public sealed class HistoryTests
     private const string Aes = "key: \"the first secret\", cipher: aes";
 
     /// <summary>Each six have all kinds of stops and of encryption. <c>BAYOU_HISTORIES</c> sets their number.</summary>
-    public static TheoryData<int> Seeds =>
-        [.. Enumerable.Range(0, int.TryParse(Environment.GetEnvironmentVariable("BAYOU_HISTORIES"), out var count) ? count : 18)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, CountOr(18))];
 
     [Theory]
     [InlineData(false, Aes)]
@@ -305,6 +304,9 @@ public sealed class HistoryTests
         await Eventually.HoldsAsync(async () => (await later.StateOfAsync("ALL")).Number("messages") > 1);
         Assert.Equal("S.b", (await later.AskJetStreamAsync("STREAM.MSG.GET.ALL", """{"seq":2}""")).GetProperty("message").GetProperty("subject").GetString());
     }
+
+    /// <summary>The number of histories that <c>BAYOU_HISTORIES</c> asks for.</summary>
+    internal static int CountOr(int usual) => int.TryParse(Environment.GetEnvironmentVariable("BAYOU_HISTORIES"), out var count) ? count : usual;
 
     /// <summary>Observes both accounts of <see cref="Accounts"/>.</summary>
     internal static async Task<List<string>> ObserveAsync(int port, Func<Observation, Task<List<string>>> observe)

@@ -24,6 +24,9 @@ internal sealed class Observation(NatsConnection client, string account)
     private readonly List<string> _seen = [];
     private readonly SortedDictionary<string, List<long>> _held = new(StringComparer.Ordinal);
 
+    /// <summary>Which streams are observed.</summary>
+    public Func<string, bool> Includes { get; init; } = static _ => true;
+
     public static long SequenceOf(NatsMessage delivery) => long.Parse(delivery.ReplyTo.Split('.')[^4], CultureInfo.InvariantCulture);
 
     /// <summary>Publishes to the origins of the mirror and of the sources, and waits for the copies.</summary>
@@ -43,7 +46,7 @@ internal sealed class Observation(NatsConnection client, string account)
     /// <summary>Asks for all streams and messages, and changes nothing.</summary>
     public async Task<List<string>> OfStreamsAsync()
     {
-        foreach (var name in await NamesAsync("STREAM.NAMES", "streams"))
+        foreach (var name in (await NamesAsync("STREAM.NAMES", "streams")).Where(Includes))
         {
             await ObserveStreamAsync(name);
         }
@@ -51,8 +54,8 @@ internal sealed class Observation(NatsConnection client, string account)
         return _seen;
     }
 
-    /// <summary>Also takes what each consumer gets next, and sees where the mirror and the sources go on.</summary>
-    public async Task<List<string>> OfAllAsync()
+    /// <summary>Also takes what each consumer gets next.</summary>
+    public async Task<List<string>> OfStreamsAndConsumersAsync()
     {
         await OfStreamsAsync();
         foreach (var stream in _held.Keys)
@@ -63,6 +66,13 @@ internal sealed class Observation(NatsConnection client, string account)
             }
         }
 
+        return _seen;
+    }
+
+    /// <summary>Also sees where the mirror and the sources go on.</summary>
+    public async Task<List<string>> OfAllAsync()
+    {
+        await OfStreamsAndConsumersAsync();
         await PublishToCopiesAsync(client, "later");
         Add("ALL", $"goes on to {(await client.StateOfAsync("ALL")).Number("last_seq")}");
         Add("COPY", $"goes on to {(await client.StateOfAsync("COPY")).Number("last_seq")}");
