@@ -1,6 +1,7 @@
 using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 
 namespace Bayou.Gateway.JetStream.LiveMigration;
 
@@ -65,33 +66,56 @@ public sealed class CopyComparison(IRemoteConnection original, IRemoteConnection
     private static bool Lasts(RemoteConsumer consumer) =>
         RemoteApi.Read<ConsumerConfig>(consumer.Config) is { Sourcing: false } and ({ DurableName: not null } or { AckPolicy: not AckPolicy.None });
 
-    /// <summary>
-    /// Both select from the same messages, so the one that is owed fewer has passed over some. But nats-server may count messages that are
-    /// deleted, so the figures do not matter for two that have made the same deliveries.
-    /// </summary>
-    private static string? Compare(RemoteConsumer consumer, RemoteConsumer? copied)
-    {
-        var (owed, delivered) = (consumer.PendingCount + consumer.AckPendingCount, consumer.Delivered);
-        return copied is null ? $"the copy lacks consumer {consumer.Name}"
-            : copied.PendingCount + copied.AckPendingCount >= owed
-                || (delivered.Stream > 0 && (copied.Delivered.Stream, copied.Delivered.Consumer) == (delivered.Stream, delivered.Consumer)) ? null
-            : $"consumer {consumer.Name} would pass over messages there: let it finish its {owed} first, or delete it";
-    }
-
     private async Task<string?> CompareConsumersAsync(OldStream stream, OldStream copied, CancellationToken end)
     {
-        for (var pauses = 0; ; pauses++)
+        var difference = await FindAsync();
+        for (var pauses = 0; difference is not null && pauses < MessageComparison.MaxPauses; pauses++)
+        {
+            await Task.Delay(MessageComparison.Pause, time, end);
+            difference = await FindAsync();
+        }
+
+        return difference;
+
+        async Task<string?> FindAsync()
         {
             // The copy first, so that a message which expires in between is owed there and not here.
             var copies = (await new OldLists(_copy).ListConsumersAsync(copied, end)).ToLookup(static consumer => consumer.Name, StringComparer.Ordinal);
-            var difference = (await new OldLists(_original).ListConsumersAsync(stream, end)).Where(Lasts)
-                .Select(consumer => Compare(consumer, copies[consumer.Name].FirstOrDefault())).FirstOrDefault(static found => found is not null);
-            if (difference is null || pauses == MessageComparison.MaxPauses)
+            foreach (var consumer in (await new OldLists(_original).ListConsumersAsync(stream, end)).Where(Lasts))
             {
-                return difference;
+                if (copies[consumer.Name].FirstOrDefault() is not { } other)
+                {
+                    return $"the copy lacks consumer {consumer.Name}";
+                }
+
+                if (!await IsOwedAllAsync(consumer, other, copied, end))
+                {
+                    var owed = consumer.PendingCount + consumer.AckPendingCount;
+                    return $"consumer {consumer.Name} would pass over messages there: let it finish its {owed} first, or delete it";
+                }
             }
 
-            await Task.Delay(MessageComparison.Pause, time, end);
+            return null;
         }
+    }
+
+    /// <summary>
+    /// Both select from the same messages, so the one that is owed fewer has passed over some. But nats-server may count messages that are deleted, so the
+    /// figures do not matter for two that have made the same deliveries.
+    /// </summary>
+    private async Task<bool> IsOwedAllAsync(RemoteConsumer consumer, RemoteConsumer other, OldStream copied, CancellationToken end)
+    {
+        var (owed, delivered) = (consumer.PendingCount + consumer.AckPendingCount, consumer.Delivered);
+        if (other.PendingCount + other.AckPendingCount >= owed
+            || (delivered.Stream > 0 && (other.Delivered.Stream, other.Delivered.Consumer) == (delivered.Stream, delivered.Consumer)))
+        {
+            return true;
+        }
+
+        // nats-server counts one message of each subject for such a consumer, and delivers all behind a restored position.
+        var missing = int.CreateSaturating(owed - other.AckPendingCount);
+        return RemoteApi.Read<ConsumerConfig>(other.Config) is { DeliverPolicy: DeliverPolicy.LastPerSubject, MemoryStorage: false, Filters: var filters }
+            && await MessageComparison.ReaderOf(_copy, copied, end)(other.Delivered.Stream, copied.State.Last)
+                .Where(message => filters is [] || filters.Any(filter => Wildcards.Covers(filter, message.Subject))).Take(missing).CountAsync(end) == missing;
     }
 }
