@@ -32,6 +32,9 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
     private readonly RecordBatchBuilder _builder = new(encryption, isKept: false);
     private readonly List<(ulong Sequence, uint Size)> _standIns = [];
     private readonly List<RecordBatch> _run = [];
+    private readonly PassedJobs _jobs = new(stream.Settings.Retention != StreamRetention.WorkQueue ? []
+        : [.. stream.Consumers.Where(static one => one.Progress is not null).Select(static one => (one.Settings.Filters, one.Progress!))]);
+
     private byte[] _runBuffer = [];
     private int _runLength;
     private long _found;
@@ -68,6 +71,7 @@ internal sealed class StreamFiller(ISiloStore? store, GroupId group, ImportedStr
             now,
             (in record, isGone) =>
             {
+                _jobs.Note(record.Sequence, record.Subject);
                 _found += isGone ? 0 : 1;
                 _foundBytes += isGone ? 0 : Accounting.SizeInStream(record.Subject, record.Headers, record.Payload);
                 if (Take(record, isGone, windowStart) is not RecordFault.None and var fault)

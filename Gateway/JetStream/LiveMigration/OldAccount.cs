@@ -90,8 +90,9 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
         var unsure = ofClients.FindAll(one => MayOweMoreThanItsFloorShows(stream, one.Info, one.Config));
         var files = unsure is [] ? [] : await readProgress();
 
-        // A cluster saves floors in place of the lists, or a replica that lags.
-        var listed = unsure.Where(one => files.TryGetValue(one.Info.Name, out var file) && ConsumerFile.Read(file) is var saved
+        // A cluster may save floors in place of the lists, or a replica that lags. In a work queue any consumer may inherit a job of another.
+        var listed = (MovingStreams.ReadStream(stream.Config).Retention == RetentionPolicy.WorkQueue ? ofClients : unsure)
+            .Where(one => files.TryGetValue(one.Info.Name, out var file) && ConsumerFile.Read(file) is var saved
                 && (ulong)saved.Pending.Count >= one.Info.AckPendingCount && (ulong)saved.Redeliveries.Count >= one.Info.RedeliveredCount)
             .Select(static one => one.Info.Name).ToHashSet(StringComparer.Ordinal);
         var byFloor = ofClients.FindAll(one => !listed.Contains(one.Info.Name));

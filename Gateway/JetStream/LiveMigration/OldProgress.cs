@@ -28,7 +28,7 @@ internal static class OldProgress
         // The server sends no more than its window before a chunk is acknowledged.
         var (inbox, chunks) = (api.NewSubject(), Channel.CreateUnbounded<ReceivedMessage>());
         await using var subscription = await api.Connection.SubscribeAsync(inbox, chunk => chunks.Writer.TryWrite(chunk));
-        await using var backup = TemporaryFile.Create();
+        await using Stream backup = TemporaryFile.Create();
         RemoteApi.Require(await api.AskAsync<RemoteStream>($"STREAM.SNAPSHOT.{stream.Name}", $$"""{"deliver_subject":"{{inbox}}"}""", end));
         try
         {
@@ -47,7 +47,13 @@ internal static class OldProgress
                 throw new IOException("its backup broke off");
             }
 
-            return new StreamBackupReader(backup).Consumers.Where(static one => one.Value.Progress is { } file && ConsumerFile.IsOne(file))
+            var reader = new StreamBackupReader(backup);
+            if (MovingStreams.ReadStream(stream.Config).Retention == RetentionPolicy.WorkQueue)
+            {
+                reader.HandOverJobs();
+            }
+
+            return reader.Consumers.Where(static one => one.Value.Progress is { } file && ConsumerFile.IsOne(file))
                 .ToDictionary(static one => one.Key, static one => one.Value.Progress!, StringComparer.Ordinal);
         }
         catch (Exception exception) when (exception is TimeoutException or InvalidDataException)

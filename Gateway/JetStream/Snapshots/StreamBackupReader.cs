@@ -2,6 +2,7 @@ using System.Formats.Tar;
 using System.Text.Json;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Import.Blocks;
 using Bayou.Import.JetStream;
 using Bayou.Records;
 
@@ -115,6 +116,22 @@ internal sealed class StreamBackupReader
             .Select(static entry => new StoredMessage(entry.Sequence, entry.Timestamp, entry.Name, entry.Headers, entry.Payload))
         : Blocks().SelectMany(file => ReadBlock(file.Name, file.Content)))
         .Where(message => message.Sequence >= first && !_erased.Contains(message.Sequence));
+
+    /// <summary>Changes the progress that nats-server has saved for the consumers of a work queue: see <see cref="PassedJobs"/>.</summary>
+    public void HandOverJobs()
+    {
+        var saved = Consumers.Where(static one => ConsumerFile.IsOne(one.Value.Progress))
+            .Select(static one => (Name: one.Key, Consumer: one.Value, File: ConsumerFile.Read(one.Value.Progress))).ToList();
+        if (new PassedJobs([.. saved.Select(static one => (one.Consumer.Config.Filters, one.File))]) is { MayExist: true } jobs)
+        {
+            foreach (var message in ReadMessages(first: 0))
+            {
+                jobs.Note(message.Sequence, message.EncodeSubject());
+            }
+
+            saved.ForEach(one => Consumers[one.Name] = one.Consumer with { Progress = one.File.Write() });
+        }
+    }
 
     /// <summary>Bytes that the messages from a sequence on count against limits.</summary>
     public long Measure(ulong first) => ReadMessages(first).Sum(static message => (long)NatsBlockFormat.SizeOf(message));

@@ -347,6 +347,11 @@ internal sealed partial class StreamRestores(
             throw new InvalidDataException($"the last sequence is above {StreamRules.MaxStartSequence}");
         }
 
+        if (restore.Config.Retention == RetentionPolicy.WorkQueue)
+        {
+            backup.HandOverJobs();
+        }
+
         return new LoadEnd(last, UnixTime.ToNanoseconds(restore.State.LastTime))
         {
             Messages = long.CreateSaturating(restore.State.Messages),

@@ -4,7 +4,7 @@ using static Bayou.TestKit.Nats.ShownStreams;
 
 namespace Bayou.ProcessTests.Takeover;
 
-/// <summary>What clients can read from a server, and what each consumer has yet to deliver, by the lines of an <see cref="Observation"/>.</summary>
+/// <summary>The messages of a server, and those that each consumer has yet to deliver, by the lines of an <see cref="Observation"/>.</summary>
 /// <param name="lines">Those lines.</param>
 /// <param name="floors">The ack floors that the server has shown before.</param>
 internal sealed class Holdings(List<string> lines, IReadOnlyDictionary<(string Stream, string Consumer), long>? floors = null)

@@ -117,6 +117,9 @@ public sealed class MoveTests : IAsyncDisposable
         var original = await ObserveAsync(nats, []);
         var changed = original.FindChanged(before).ToList();
         Note($"Changed on nats-server: {string.Join(' ', changed)}");
+
+        // Before 2.15 a backup lacks the consumers in memory, and finish says so.
+        changed.AddRange(Site.NatsVersion.Minor < 15 && warnings.Contains("lists no pending", StringComparison.Ordinal) ? [RandomReaders.Forgetful] : []);
         original.AssertKeptBy(moved, $"Bayou after the way {way}", name => !failedIn.Contains(name) && !changed.Contains(name), MayRepeat);
         original.AssertKeptBy(back, "nats-server after the way back", name => !failed.Contains(name) && !changed.Contains(name),
             debt => moved.IsAboveFloor(debt) || readers.GivesUp(debt.Consumer));
@@ -125,7 +128,7 @@ public sealed class MoveTests : IAsyncDisposable
         Assert.Empty(failed.Except([RandomReaders.Forgetful, .. Site.IsNats29 ? moved.WithGaps : []])
             .Where(name => !copies.IsHeldUp(name) && !(Site.IsNats29 && name.StartsWith(RandomCopies.Prefix, StringComparison.Ordinal))).ToList());
 
-        bool MayRepeat(Debt debt) => readers.GivesUp(debt.Consumer) || readers.MayLoseAcks(debt.Consumer)
+        bool MayRepeat(Debt debt) => readers.GivesUp(debt.Consumer) || readers.IsSavedInPart(debt.Consumer)
             || Names(warnings, "older ones too", $"{debt.Stream} > {debt.Consumer}")
             || (Names(warnings, "later ones again", $"{debt.Stream} > {debt.Consumer}") && original.IsAboveFloor(debt));
     }

@@ -34,9 +34,13 @@ internal sealed class RandomReaders(int seed)
     /// <summary>Whether a consumer gives messages up, which a server that only knows its ack floor delivers once more.</summary>
     public bool GivesUp(string consumer) => _readers.Exists(reader => reader.Name == consumer && reader.GivesUp);
 
-    /// <summary>Whether the file of nats-server 2.9 may lack acks of a consumer, as it does for some that cover all earlier messages.</summary>
-    public bool MayLoseAcks(string consumer) =>
-        Site.IsNats29 && _readers.Exists(reader => reader.Name == consumer && reader.Settings.Contains("ack_policy\":\"all", StringComparison.Ordinal));
+    /// <summary>
+    /// Whether nats-server saves less of a consumer than it knows, so that it would deliver more after its own restart too. Only memory has the choice of the
+    /// last values, and the file of 2.9 lacks some acks that cover all earlier messages.
+    /// </summary>
+    public bool IsSavedInPart(string consumer) => _readers.Find(reader => reader.Name == consumer)?.Settings is { } settings
+        && (settings.Contains("last_per_subject", StringComparison.Ordinal)
+            || (Site.IsNats29 && settings.Contains("ack_policy\":\"all", StringComparison.Ordinal)));
 
     public async Task RunAsync(NatsConnection client, int steps)
     {
@@ -56,7 +60,7 @@ internal sealed class RandomReaders(int seed)
                 < 60 when readers.Count < MaxConsumers => CreateAsync(client, stream, $"c{step}"),
                 _ when reader is null => CreateAsync(client, stream, $"c{step}"),
                 < 82 => ConsumeAsync(client, reader),
-                < 92 => TryPutAsync(client, reader, DrawFilter(stream)),
+                < 92 => ChangeFilterAsync(client, reader, step),
                 < 97 => AnswerLateAsync(client),
                 _ => DeleteAsync(client, stream),
             });
@@ -129,6 +133,18 @@ internal sealed class RandomReaders(int seed)
                     break;
             }
         }
+    }
+
+    /// <summary>First gives the consumer work, since most have none by chance.</summary>
+    private async Task ChangeFilterAsync(NatsConnection client, Reader reader, int step)
+    {
+        for (var token = 0; token < SubjectCount; token++)
+        {
+            await client.StoreAsync($"{reader.Stream}.{token}", $"step {step}");
+        }
+
+        await ConsumeAsync(client, reader);
+        await TryPutAsync(client, reader, DrawFilter(reader.Stream));
     }
 
     private async Task AnswerLateAsync(NatsConnection client)

@@ -21,6 +21,7 @@ public sealed partial class ConstantTimeTests
             DurableHandover.Timeout ExternalReader.FirstTimeout ExternalReader.LongestTimeout ExternalReader.Spacing LiveChannelMigration.PingInterval
             MqttConnection.ConnectTimeout MqttConnection.LongestUnread MqttConnection.Patience
             OldOrigins.RetryTime OwnWindow Partition.Timeout PartitionCheck.Pause PullRequest PushSession.Heartbeat PushSession.InactiveThreshold
+            CopyComparison.MaxAttachTime OldProgress.Timeout
             RemoteApi.Timeout ReplicaAdvisories.Interval SessionRequests.LongestLookup SettingsCodec.NoRedelivery StanGateway.DiscoveryTimeout
             StreamRules.DefaultDuplicateWindow StreamRules.ShortestTime StreamSnapshots.SubscriptionTimeout StreamSnapshots.Timeout
             """,
@@ -61,7 +62,7 @@ public sealed partial class ConstantTimeTests
             AccountCopies.Pause AccountStreams.ViewLife BackupMoment.AbsenceCheckInterval BackupPins.CheckInterval ChannelCensus.LongestRest
             ChannelCompaction.CompactionPause CompactionRun.Pause ConsumerDelivery.HandOverPause ConsumerDelivery.TidyPause ConsumerRequests.ConfigLife
             DeadLetters.ReportPause DeliveryDelay.RepairPause FormationDriver.DismissalPause HandoverQueue.Interval JetStreamMetrics.ShortestBlock
-            JournalRest.Period LiveStreamMigrationFinish.Pause MirrorChecks.Life MqttGateway.Pause ProgressReporter.Delay
+            JournalRest.Period LiveStreamMigrationFinish.Pause MessageComparison.Pause MirrorChecks.Life MqttGateway.Pause ProgressReporter.Delay
             ProgressReporter.RemovalDelay PublishBacklog.WarningInterval QuotaTrackers.Interval ReplicaHost.LateReportPause ReplicaHost.SealDelay
             Session.SaveDelay StreamSnapshots.Pause StreamTimers.RetryPause SuperCluster.Interval Sweeper.PurgeTime TimerTurns.ExpiryGrace
             PublishAdmission.RefusalMemory ReplicaReader.SetAsideMemory TimerTurns.LongestSleep Troubles.UsualBackupAge UpstreamFeed.AheadMargin
