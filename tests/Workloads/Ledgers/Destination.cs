@@ -43,6 +43,9 @@ public sealed class Destination
     /// <summary>Lets a message arrive once more than the promise says, since a client or the operator has sent it again.</summary>
     public void AllowRepeat(Message message) => ClaimOf(message).Sends++;
 
+    /// <summary>Takes the next arrival for no sign of a circle, since the receiver has held back its ack and the protocol demands the repeat.</summary>
+    public void OweRepeat(Message message) => ClaimOf(message).OwedRepeats++;
+
     /// <summary>Ends the debt of a message. Call it before the request that may remove it, whatever the answer will be, or say since when.</summary>
     public void Excuse(Message message, string reason, TimeSpan? since = null)
     {
@@ -185,7 +188,7 @@ public sealed class Destination
 
     private void CheckRepeat(Message message, Claim claim, bool isFlagged)
     {
-        if (claim.Arrivals > _promise.MostArrivals)
+        if (claim.Arrivals - claim.OwedRepeats > _promise.MostArrivals)
         {
             Report("circles", message);
         }
@@ -204,6 +207,8 @@ public sealed class Destination
         public int Arrivals { get; set; }
 
         public int PlainRepeats { get; set; }
+
+        public int OwedRepeats { get; set; }
 
         public TimeSpan? FinishedAt { get; set; }
 

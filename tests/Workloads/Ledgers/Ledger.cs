@@ -67,8 +67,9 @@ public sealed class Ledger
             return;
         }
 
-        _world.Story.Tell("ledger", $"FINDS {symptom}: {details}");
+        // A soak prints its findings only after hours, so the story has the whole of each.
         _findings.Add(new Finding(symptom, message is null ? details : $"{details}\n{message.Life()}") { FoundAt = _world.Now });
+        _world.Story.Tell("ledger", $"FINDS {symptom}: {_findings[^1].Details}");
     }
 
     internal static string Excerpt(ReadOnlySpan<byte> payload) => Encoding.UTF8.GetString(payload[..Math.Min(payload.Length, 200)]);

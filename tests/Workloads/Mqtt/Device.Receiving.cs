@@ -91,7 +91,13 @@ public sealed partial class Device
         }
 
         CheckContent(post!, delivery, isStored);
-        if (isStored || delivery.Qos == 0)
+        var isDirect = isStored || delivery.Qos == 0;
+        if (delivery.IsDuplicate && Client.IsHoldingAcks)
+        {
+            (isDirect ? _direct : Inbox.Owed).OweRepeat(post!.Message);
+        }
+
+        if (isDirect)
         {
             _direct.Allow(post!.Message);
             _direct.Receive(delivery.Payload, $"{(isStored ? "as retained" : "with QoS 0")} at {connection.Server}");

@@ -63,6 +63,21 @@ public sealed class LedgerTests : IDisposable
         Assert.Equal(["queue: circles"], Symptoms);
     }
 
+    [Fact]
+    public void RepeatsThatTheReceiverHasCaused_AreNoCircle()
+    {
+        var queue = Open(Promise.AtLeastOnce with { MostArrivals = 1 });
+        var message = Publish(queue);
+        queue.Receive(message.Payload, "");
+
+        queue.OweRepeat(message);
+        queue.Receive(message.Payload, "");
+        Assert.Empty(Symptoms);
+
+        queue.Receive(message.Payload, "");
+        Assert.Equal(["queue: circles"], Symptoms);
+    }
+
     [Theory]
     [InlineData(true, "queue: out of order")]
     [InlineData(false, null)]
