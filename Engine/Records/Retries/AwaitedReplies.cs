@@ -30,7 +30,14 @@ public sealed class AwaitedReplies<TKey, TReply>
         && request.TrySetResult(reply);
 
     /// <summary>Ends a wait with an exception, as when the connection that would bring the reply has closed.</summary>
-    public void Fail(TKey key, Exception failure) => _waiting.GetValueOrDefault(key)?.TrySetException(failure);
+    public void Fail(TKey key, Exception failure)
+    {
+        if (_waiting.TryGetValue(key, out var request) && request.TrySetException(failure))
+        {
+            // The sender may have given up, or may end with its server before it gets its turn. The runtime would report an unread failure as lost.
+            _ = request.Task.Exception;
+        }
+    }
 
     /// <summary>One request in the table.</summary>
     public readonly struct Entry : IDisposable
@@ -47,11 +54,7 @@ public sealed class AwaitedReplies<TKey, TReply>
         public void Dispose()
         {
             _table._waiting.TryRemove(KeyValuePair.Create(_key, _reply));
-            if (!_reply.TrySetCanceled())
-            {
-                // The sender may have given up just before a failure. The runtime would report an unread one as lost.
-                _ = _reply.Task.Exception;
-            }
+            _reply.TrySetCanceled();
         }
     }
 }
