@@ -40,6 +40,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
     private readonly Queue<Proposal> _deferred = new();
 
     private int _isScheduled;
+    private volatile bool _isClosed;
 
     /// <summary>The thread that runs the tasks of a round whose frames are not sent yet; 0 for none.</summary>
     private int _thread;
@@ -114,6 +115,9 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
 
     /// <summary>Lets a stopped worker go on. It has counted as scheduled all the time, so no other thread has run it.</summary>
     public void Continue() => scheduler.Schedule(this);
+
+    /// <summary>Has the replicas write and apply nothing more, since their store is about to close. Tasks still run. Any thread.</summary>
+    public void Close() => _isClosed = true;
 
     /// <summary>Completed when everything that was queued before has run. Any thread.</summary>
     public Task PassAsync() => RunAsync(static () => true);
@@ -388,7 +392,7 @@ internal sealed class ReplicaWorker(int number, IReplicaScheduler scheduler, Out
         }
 
         // An indexed loop, since a replica may touch another, or itself, while its output is processed.
-        for (var i = 0; i < _touched.Count; i++)
+        for (var i = 0; i < _touched.Count && !_isClosed; i++)
         {
             _touched[i].IsTouched = false;
             _touched[i].ProcessReady();

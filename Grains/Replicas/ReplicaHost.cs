@@ -452,6 +452,8 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
                 await CheckpointAsync();
             }
 
+            // Peers may still say that entries are committed. The journal has those for the next start.
+            Array.ForEach(_workers, static worker => worker.Close());
             _store.BatchCompleted -= OnBatchCompleted;
             _store.Files?.FaultFound -= OnFaultFound;
             _store.Files?.SpaceFreed -= OnSpaceFreed;
