@@ -47,7 +47,7 @@ if (WindowsServiceHelpers.IsWindowsService())
 SignalDisposition.HeedInterrupts();
 SignalRelay.BridgeRestarts();
 Warmup.Begin();
-var loaded = ServerConfiguration.Load(args, environment);
+var loaded = ServerConfiguration.Load(args, environment with { StartClock = CommandEnvironment.OfProcess().Time });
 Console.Out.Write(loaded.Output);
 Console.Error.Write(loaded.ErrorOutput);
 if (loaded.Signal is { } signal)

@@ -67,6 +67,22 @@ public sealed class OperatorTests(NodePrograms programs) : IDisposable
     }
 
     [Fact]
+    public async Task ResolverInMemory_TakesNoPushOfAnUnknownAccount_NorOneWithAMistake()
+    {
+        var configuration = _operator.Configure((_system, _operator.SignAccount(account: _system))) + $"system_account: {_system.Public}\n";
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, configuration);
+        using var admin = await server.ConnectAsync();
+        await admin.RoundTripAsync(Connect(admin, _operator.SignUser(_user, signer: _system)));
+        Assert.Contains("jwt update skipped", await PushAsync(_operator.Account, claims: null), StringComparison.Ordinal);
+        Assert.Contains("Authorization Violation", await TryAsync(await server.ConnectAsync(), _operator.SignUser(_user)), StringComparison.Ordinal);
+        Assert.Contains("white space", await PushAsync(_system, new { trace = new { dest = "a b" } }), StringComparison.Ordinal);
+        Assert.Contains("white space", await PushAsync(_system, new { mappings = new { a = new[] { new { subject = "a b" } } } }), StringComparison.Ordinal);
+
+        Task<string> PushAsync(TestUserKey account, object? claims) =>
+            AskAsync(admin, $"$SYS.REQ.ACCOUNT.{account.Public}.CLAIMS.UPDATE", _operator.SignAccount(claims, account));
+    }
+
+    [Fact]
     public async Task ClientWithoutAJwt_BecomesTheSentinel_WhichMustBeABearer()
     {
         await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, _operator.Configuration);

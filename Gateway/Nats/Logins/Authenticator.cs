@@ -77,7 +77,10 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     {
         if (options.Operator.IsUsed)
         {
-            return string.IsNullOrEmpty(connect.Jwt) && options.Operator.Sentinel is { } sentinel ? connect with { Jwt = sentinel } : connect;
+            // A token of another kind, as from an identity provider, is for the auth callout of the sentinel's account.
+            return options.Operator.Sentinel is { } sentinel && JwtReader.Decode<UserClaims>(connect.Jwt ?? "", out _) is not null
+                ? connect with { Jwt = sentinel }
+                : connect;
         }
 
         if (connect.Jwt is not null)

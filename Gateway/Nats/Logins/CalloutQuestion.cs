@@ -14,9 +14,19 @@ internal sealed record CalloutQuestion(string Account, string Issuer, string? En
     /// <summary>Subject on which services are asked.</summary>
     public const string Subject = "$SYS.REQ.USER.AUTH";
 
+    /// <summary>How the subjects of answers begin.</summary>
+    public const string Inboxes = "$SYS._INBOX.";
+
     /// <summary>Denies the callout subject to clients in the service's account, since the service would take their requests for the server's.</summary>
     public static UserPermissions Restrict(UserPermissions permissions) =>
         permissions with { Publish = permissions.Publish with { Deny = [.. permissions.Publish.Deny, Subject] } };
+
+    /// <summary>Keeps a client that a service has admitted to its own account from the questions about others, with their passwords, and the answers.</summary>
+    public static UserPermissions Exclude(UserPermissions permissions) => permissions with
+    {
+        Publish = permissions.Publish with { Deny = [.. permissions.Publish.Deny, Subject, Inboxes + ">"] },
+        Subscribe = permissions.Subscribe with { Deny = [.. permissions.Subscribe.Deny, Subject, Inboxes + ">"] },
+    };
 }
 
 /// <summary>A login that an auth callout service has approved, so nothing is left to check.</summary>
@@ -35,6 +45,8 @@ internal sealed record AnsweredAttempt(string Name) : LoginAttempt(Rules: null)
 /// <param name="Refusal">Why there is no user; for the log.</param>
 internal sealed record CalloutAnswer(CalloutQuestion Question, Jwt<UserClaims>? User, string Refusal = "")
 {
-    /// <summary>Key that signed the answer itself; null if the answer was encrypted, which already proves the service's identity.</summary>
-    public string? Signer { get; init; }
+    public const string UnknownSigner = "Auth callout signing key is unknown";
+
+    /// <summary>Key that signed the answer itself, whether that was encrypted or not.</summary>
+    public string Signer { get; init; } = "";
 }

@@ -31,6 +31,11 @@ internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callou
     /// <summary>Checks whether the user that the service named may log in here. The callout client has already verified the signatures.</summary>
     public LoginAttempt Find(CalloutAnswer answer, Jwt<UserClaims> user, IPAddress? address, long now)
     {
+        if (answer.Signer != callout.Issuer)
+        {
+            return new RefusedAttempt(CalloutAnswer.UnknownSigner, ProtocolError.None);
+        }
+
         if (user.Issuer != callout.Issuer || user.Claims.IssuerAccount.Length > 0)
         {
             return new RefusedAttempt($"Wrong issuer for auth callout response, expected {callout.Issuer} got {user.Issuer}", ProtocolError.None);
@@ -58,7 +63,7 @@ internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callou
             return new RefusedAttempt(mistake) { Account = user.Audience };
         }
 
-        var permissions = user.Audience == callout.Account ? CalloutQuestion.Restrict(rights.ToPermissions()) : rights.ToPermissions();
+        var permissions = user.Audience == callout.Account ? CalloutQuestion.Exclude(rights.ToPermissions()) : rights.ToPermissions();
         return new AnsweredAttempt(user.Name)
         {
             Rules = permissions.AreUnrestricted ? null : new UserRules(permissions), Account = user.Audience, Limits = limits, End = end,

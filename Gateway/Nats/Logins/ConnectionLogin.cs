@@ -180,6 +180,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
         attempt = attempt is null ? new RefusedAttempt(authenticator.Explain(connection.Options))
             : attempt is RefusedAttempt || IsTrue(attempt) ? attempt
             : Disprove(attempt);
+        attempt = CheckOperator(authenticator, attempt);
         var question = lacksProxy ? null : authenticator.FindQuestion(options, connection.Options, attempt is RefusedAttempt ? null : attempt);
         if (question is not null && _offered?.Question != question)
         {
@@ -192,7 +193,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
         }
 
         (_answer, _offered) = (question is null ? null : _offered, null);
-        attempt = CheckProxy(authenticator, attempt);
+        attempt = CheckProxy(authenticator, question is null ? attempt : CheckOperator(authenticator, attempt));
         IsAccepted = attempt is not RefusedAttempt;
         if (attempt is RefusedAttempt refused)
         {
@@ -250,6 +251,9 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
         attempt?.NeedsProxy ?? authenticator.NeedsProxy(connect)
             ? CheckProxy(authenticator, attempt ?? LoginAttempt.OfAnybody with { NeedsProxy = true }) as RefusedAttempt
             : null;
+
+    private LoginAttempt CheckOperator(Authenticator authenticator, LoginAttempt attempt) =>
+        authenticator.OperatorUsers?.CheckOperator(attempt, services.Time.GetUtcNow().ToUnixTimeSeconds()) ?? attempt;
 
     [return: NotNullIfNotNull(nameof(attempt))]
     private LoginAttempt? CheckProxy(Authenticator authenticator, LoginAttempt? attempt) =>

@@ -79,6 +79,12 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
                 new AnsweredAttempt(user.Name), user, account!, rights!.WithOpenLimits(), new LoginContext(answer.Question.Client, address, now));
     }
 
+    /// <summary>Refuses a new login to an account whose operator has expired. As in nats-server, the clients that are in stay.</summary>
+    public LoginAttempt CheckOperator(LoginAttempt attempt, long now) =>
+        attempt is not RefusedAttempt && _accounts.Find(attempt.Account) is { } account && !_accounts.Trust(account.Jwt.Issuer, now)
+            ? new RefusedAttempt("The JWT of the account's operator has expired") { Account = attempt.Account }
+            : attempt;
+
     /// <summary>Whether clients of an account have the same rights as before.</summary>
     public bool AreSameFor(string account, OperatorUsers before) =>
         before._systemAccount == _systemAccount && _accounts.AreSameFor(account, before._accounts);
@@ -86,9 +92,9 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
     private static string AccountOf(Jwt<UserClaims> user) => user.Claims.IssuerAccount.Length > 0 ? user.Claims.IssuerAccount : user.Issuer;
 
     /// <summary>Why the service of the account that was asked may not admit users to an account; null if it may.</summary>
-    private static string? CheckService(SignedAccount? asked, string? signer, string account) =>
+    private static string? CheckService(SignedAccount? asked, string signer, string account) =>
         asked is not { Claims.Authorization: { AuthUsers.Count: > 0 } service } ? "Account has no authorization service any more"
-        : signer is not null && signer != asked.Name && !asked.TryFindSigner(signer, out _) ? "Auth callout signing key is unknown"
+        : !asked.IsSpokenForBy(signer) ? CalloutAnswer.UnknownSigner
         : account != asked.Name && !service.Allow(account)
             ? $"Account {account} not permitted as valid account option for auth callout for account {asked.Name}"
         : null;
@@ -105,8 +111,14 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
             {
                 Account = name, MayChange = _accounts.MayGrow && isSigned(),
             }
-            : _accounts.HaveValidSignatures(account) ? null
-            : new RefusedAttempt($"Account {name} rests on a claim that nobody has signed") { Account = name, MayChange = true };
+            : !_accounts.HaveValidSignatures(account)
+                ? new RefusedAttempt($"Account {name} rests on a claim that nobody has signed") { Account = name, MayChange = true }
+            : account.Mistake is { } mistake
+                ? new RefusedAttempt($"Account JWT: {mistake}", ProtocolError.AccountAuthenticationExpired)
+                {
+                    Account = name, MayChange = _accounts.MayGrow && isSigned(),
+                }
+            : null;
     }
 
     /// <summary>Finds the user's rights: those in its own JWT, or those from the template of its signing key.</summary>
@@ -164,7 +176,7 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
         var permissions = (rights.HavePermissions ? rights : account.Claims.DefaultPermissions).ToPermissions();
         if (account.Claims.Authorization.AuthUsers.Count > 0)
         {
-            permissions = CalloutQuestion.Restrict(permissions);
+            permissions = attempt is AnsweredAttempt ? CalloutQuestion.Exclude(permissions) : CalloutQuestion.Restrict(permissions);
         }
 
         return attempt with

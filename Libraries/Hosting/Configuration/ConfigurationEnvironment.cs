@@ -30,6 +30,9 @@ internal sealed record ConfigurationEnvironment
     /// <summary>Looks at the directories for <c>-t</c>, and returns all warnings; throws <see cref="IOException"/> if a start would fail there.</summary>
     internal Func<LoadResult, IReadOnlyList<string>> TestStore { get; init; } = static loaded => loaded.Warnings;
 
+    /// <summary>The clock for a start, which an operator that has expired prevents; null for a reload or a command, which it does not.</summary>
+    internal TimeProvider? StartClock { get; init; }
+
     /// <summary>This process's environment, its disk and its resolver.</summary>
     public static ConfigurationEnvironment OfProcess() => new()
     {

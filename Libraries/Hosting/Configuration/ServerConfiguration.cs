@@ -113,6 +113,11 @@ internal static class ServerConfiguration
             report.AddError(report.LocationOf("resolver_preload"), problem);
         }
 
+        if (environment.StartClock is { } clock && options.Gateway.Operator.IsUsed && OperatorRules.CheckTime(options.Gateway.Operator, clock) is { } expired)
+        {
+            report.AddError(report.LocationOf("operator"), expired);
+        }
+
         CheckOddities(options, files, arguments.IsOn(FlagTable.Test) ? report.AddError : report.AddWarning, report);
         options = ClusterByRoutes(options, report);
         options = WithoutUnservedMqtt(options, report);

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Bayou.Gateway;
+using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Sockets;
 using Bayou.Hosting.Configuration;
@@ -17,7 +18,7 @@ namespace Bayou.Hosting.Reloading;
 /// </summary>
 internal sealed class ConfigReloader(
     ConfigSource source, GatewayReload gateway, GatewayEndpoints endpoints, INetwork network, IEnumerable<ILoggerProvider> logs, ILoggerFactory loggers,
-    ISiloStore? store = null) : IConfigurationReload
+    TimeProvider time, ISiloStore? store = null) : IConfigurationReload
 {
     private readonly Lock _gate = new();
     private readonly ILogger _logger = loggers.CreateLogger(ServerHost.LogCategory);
@@ -135,6 +136,11 @@ internal sealed class ConfigReloader(
         if (Restart is null)
         {
             return $"config reload not supported for {reason} on this server";
+        }
+
+        if (OperatorRules.CheckTime(next.Gateway.Operator, time) is { } expired)
+        {
+            return expired;
         }
 
         var held = ServerPort.AllOf(_options);

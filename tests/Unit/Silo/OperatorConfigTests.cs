@@ -1,6 +1,7 @@
 using Bayou.Gateway.Settings;
 using Bayou.Hosting.Configuration;
 using Bayou.TestKit;
+using Microsoft.Extensions.Time.Testing;
 using NATS.NKeys;
 using Xunit;
 using static Bayou.Unit.Silo.Loading;
@@ -85,6 +86,19 @@ public sealed class OperatorConfigTests : IDisposable
         Valid(LoadText(forged));
         var tested = ServerConfiguration.Load(["-t", "-c", ConfFile], With((ConfFile, forged)));
         Assert.Contains("resolver_preload has an invalid JWT", string.Join('\n', tested.Errors), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void OperatorThatHasExpired_PreventsAStart_ButNoReload()
+    {
+        var trusted = TestOperator.Sign(_operator.Key, _operator.Key.Public, new { type = "operator", version = 2 }, expires: 10);
+        var reload = With((ConfFile, $"operator: {trusted}\nresolver: MEMORY"));
+        Valid(ServerConfiguration.Load(["-c", ConfFile], reload));
+        Valid(StartAt(9));
+        Assert.Contains("is not valid: claim is expired", Assert.Single(Errors(StartAt(10))), StringComparison.Ordinal);
+
+        LoadResult StartAt(long now) =>
+            ServerConfiguration.Load(["-c", ConfFile], reload with { StartClock = new FakeTimeProvider(DateTimeOffset.FromUnixTimeSeconds(now)) });
     }
 
     [Theory]

@@ -149,7 +149,7 @@ internal sealed class Issuer
 
     private Import DrawImport(Company importer, Company exporter, string subject)
     {
-        var named = _random.Pick(exporter.Key, exporter.PlainKey);
+        var named = _random.Pick(exporter.Key, exporter.Key, exporter.PlainKey, exporter.PlainKey, exporter.ScopedKey);
         var (signer, expires) = (_random.Chance(0.1) ? importer.Key : named, DrawEnd(0.15));
         var claims = new JsonObject
         {

@@ -53,7 +53,7 @@ internal sealed record RightsModel(IReadOnlyList<AccountJwt> Held, IReadOnlyList
 
     private bool IsAllowed(Company importer, Import import) =>
         Find(import.Exporter) is { } exporter && exporter.Exports.Find(export => export.Subject == import.Subject) is { } export
-        && (!export.NeedsToken || (import.Token is { } token && FindSigner(exporter, token.Signer) is not null && !IsOver(token.Expires)
+        && (!export.NeedsToken || (import.Token is { } token && FindSigner(exporter, token.Signer) is { Scope: null } && !IsOver(token.Expires)
             && !export.Revoked.Include(importer.Key.Public, token.IssuedAt)));
 
     private bool IsOver(long expires) => expires > 0 && expires <= Now;

@@ -32,11 +32,17 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
     /// <summary>Whether any import relies on an activation, which also affects the exporter's options.</summary>
     public bool HasActivations => _activated.Count > 0;
 
-    /// <summary>Builds the options of the given accounts, which may be some or all of them.</summary>
+    /// <summary>Builds the options of the given accounts, which may be some or all of them. One with a mistake gets none.</summary>
     public IEnumerable<AccountOptions> Build(IReadOnlyCollection<SignedAccount> some)
     {
         foreach (var account in some)
         {
+            if (account.Mistake is { } mistake)
+            {
+                Problems.Add(LoadedAccounts.Describe(account.Source, account.Name, mistake));
+            }
+
+            Problems.AddRange(account.WrongMappings.Select(wrong => $"account {account.Name} does without a mapping: {wrong}"));
             foreach (var import in account.Imports)
             {
                 if (Add(account, import) is { } problem)
@@ -46,7 +52,8 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
             }
         }
 
-        return some.Select(account => account.Describe(ImportsOf(account), export => ImportersOf(export, account.Name)));
+        return some.Where(static account => account.Mistake is null)
+            .Select(account => account.Describe(ImportsOf(account), export => ImportersOf(export, account.Name)));
     }
 
     private IReadOnlyList<ImportOptions> ImportsOf(SignedAccount account) =>
@@ -55,7 +62,8 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
     private string? Add(SignedAccount importer, SignedImport import)
     {
         var options = import.Options;
-        if (import.Claims.Type is not (ShareKind.Stream or ShareKind.Service) || !accounts.TryGetValue(import.Claims.Account, out var exporter))
+        if (import.Claims.Type is not (ShareKind.Stream or ShareKind.Service)
+            || accounts.GetValueOrDefault(import.Claims.Account) is not { Mistake: null } exporter)
         {
             return "there is no such account";
         }
@@ -142,9 +150,8 @@ internal sealed class AccountAssembly(IReadOnlyDictionary<string, SignedAccount>
     private static bool Allows(Jwt<ActivationClaims> activation, SignedAccount exporter, string importer, SignedImport import)
     {
         var claims = activation.Claims;
-        var isSigned = claims.IssuerAccount.Length == 0
-            ? activation.Issuer == exporter.Name
-            : claims.IssuerAccount == exporter.Name && exporter.TryFindSigner(activation.Issuer, out _);
+        var isSigned = (claims.IssuerAccount.Length > 0 ? claims.IssuerAccount : activation.Issuer) == exporter.Name
+            && exporter.IsSpokenForBy(activation.Issuer);
         return isSigned && activation.Subject == importer && claims.ImportType == import.Claims.Type
             && Wildcards.Covers(claims.Subject, import.Options.Subject);
     }

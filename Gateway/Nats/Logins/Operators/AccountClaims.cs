@@ -50,7 +50,7 @@ internal sealed record AccountClaims : IClaims
     /// <summary>The account's storage limits. If none of them allows any storage, the account has no JetStream.</summary>
     public IReadOnlyList<StorageLimits> ToStorage()
     {
-        if (Limits.AllowStorage)
+        if (Limits is { AllowStorage: true, TieredLimits.Count: 0 })
         {
             return [Limits.ToLimits(replicas: 0)];
         }
@@ -73,6 +73,18 @@ internal sealed record AccountClaims : IClaims
     /// <summary>Replicas in the name of a tier, <c>R3</c>; 0 for any other name.</summary>
     private static int ReplicasOf(string tier) =>
         tier is ['R', .. var number] && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var replicas) ? replicas : 0;
+}
+
+/// <summary>In place of <see cref="AccountClaims"/> that cannot be read, to learn who has issued the JWT, and when.</summary>
+internal sealed record UnreadAccountClaims : IClaims
+{
+    public static string Kind => AccountClaims.Kind;
+
+    public static PrefixByte Issuer => AccountClaims.Issuer;
+
+    public string Type { get; set; } = "";
+
+    public int Version { get; set; }
 }
 
 /// <summary>Limits for streams: those of the account, or of the streams with one number of replicas.</summary>

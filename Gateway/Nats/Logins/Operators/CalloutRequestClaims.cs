@@ -37,6 +37,7 @@ internal sealed record ServerClaims
     public string Id { get; set; } = "";
     public string Version { get; set; } = "";
     public string? Cluster { get; set; }
+    public IReadOnlyList<string>? Tags { get; set; }
 
     /// <summary>Key for which the answer may be encrypted.</summary>
     public string? Xkey { get; set; }

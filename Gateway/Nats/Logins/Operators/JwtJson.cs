@@ -15,6 +15,7 @@ namespace Bayou.Gateway.Logins.Operators;
 [JsonSerializable(typeof(Jwt<CalloutResponseClaims>))]
 [JsonSerializable(typeof(Jwt<DeletionClaims>))]
 [JsonSerializable(typeof(Jwt<OperatorClaims>))]
+[JsonSerializable(typeof(Jwt<UnreadAccountClaims>))]
 [JsonSerializable(typeof(Jwt<UserClaims>))]
 [JsonSerializable(typeof(JwtReader.Header))]
 [JsonSerializable(typeof(SigningKeyConverter.Scope))]

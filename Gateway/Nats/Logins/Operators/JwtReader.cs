@@ -77,7 +77,9 @@ internal static class JwtReader
     private static Header ReadHeader(string part) => part == UsualHeader ? Usual : Parse<Header>(Base64Url.DecodeFromChars(part));
 
     private static T Parse<T>(ReadOnlySpan<byte> json) =>
-        HasEmptyItems(json) ? throw new JsonException() : JsonSerializer.Deserialize(json, JwtJson.ToRead<T>()) ?? throw new JsonException();
+        typeof(T) != typeof(Jwt<UnreadAccountClaims>) && HasEmptyItems(json)
+            ? throw new JsonException()
+            : JsonSerializer.Deserialize(json, JwtJson.ToRead<T>()) ?? throw new JsonException();
 
     /// <summary>Whether any list contains null, which would be an entry without a subject.</summary>
     private static bool HasEmptyItems(ReadOnlySpan<byte> json)

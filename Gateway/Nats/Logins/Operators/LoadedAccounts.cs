@@ -62,7 +62,7 @@ internal sealed class LoadedAccounts
     public List<string> Problems { get; } = [];
 
     public static string Describe(string source, string? account, string problem) =>
-        $"{(account is null ? "an account" : "account " + account)} in {source} is left out: {problem}";
+        $"{(account is null ? "an account" : "account " + account)}{(source.Length > 0 ? " in " + source : "")} is left out: {problem}";
 
     private void TakeFiles(AccountDirectory directory)
     {

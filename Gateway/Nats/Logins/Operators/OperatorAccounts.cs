@@ -90,6 +90,7 @@ internal sealed class OperatorAccounts
         return new OperatorAccounts(basis, loaded.Accounts.ToImmutableDictionary(StringComparer.Ordinal), loaded.Problems, now);
     }
 
+    /// <summary>The JWT that holds for an account, which may have a <see cref="SignedAccount.Mistake"/>; null for none.</summary>
     public SignedAccount? Find(string name) => _accounts.GetValueOrDefault(name);
 
     /// <summary>The deletion by which an account is gone; null for none.</summary>
@@ -137,8 +138,8 @@ internal sealed class OperatorAccounts
     /// <inheritdoc cref="SignedAccount.Read"/>
     public string? Read(string text, out SignedAccount? account) => SignedAccount.Read(text, _basis.Operators, out account);
 
-    /// <summary>Whether a key may sign accounts for a trusted operator.</summary>
-    public bool Trust(string key) => _basis.Operators.Trust(key);
+    /// <inheritdoc cref="TrustedOperators.Trust(string, long)"/>
+    public bool Trust(string key, long now) => _basis.Operators.Trust(key, now);
 
     /// <summary>Options of an account; null where there is none.</summary>
     public AccountOptions? FindOptions(string name) => _derived.GetValueOrDefault(name);

@@ -74,6 +74,10 @@ public static class OperatorRules
     public static IEnumerable<string> CheckSignatures(OperatorOptions options) =>
         options.Accounts.ReadEach(static text => JwtReader.Read<AccountClaims>(text, out _)).Contains(JwtSignature.Problem) ? [InvalidPreload] : [];
 
+    /// <summary>Why a server does not start now with these operators; null if it does. One that runs goes on, and can be reloaded.</summary>
+    public static string? CheckTime(OperatorOptions options, TimeProvider time) =>
+        Load(options, out var operators) is null ? operators!.CheckTime(time.GetUtcNow().ToUnixTimeSeconds()) : null;
+
     /// <summary>Clients without a JWT sign nothing. Whether a scoped user is a bearer shows only at its login, in the template of its signing key.</summary>
     private static string? CheckSentinel(string text) =>
         JwtReader.Decode<UserClaims>(text, out var user) is not null ? "default_sentinel must be the JWT of a user"

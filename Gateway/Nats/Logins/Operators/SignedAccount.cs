@@ -17,13 +17,33 @@ internal sealed class SignedAccount
     /// <summary>Keys that may sign the account's users, each with its rights template; null if the user's own rights apply.</summary>
     private readonly Dictionary<string, RightsClaims?> _signers = new(StringComparer.Ordinal);
 
+    private readonly List<MappingOptions> _mappings = [];
+    private readonly List<string> _wrongMappings = [];
+
     private AccountOptions? _options;
 
-    private SignedAccount(string text, string source, Jwt<AccountClaims> jwt, bool needsSigningKeys)
+    private SignedAccount(string text, string source, Jwt<AccountClaims> jwt, bool needsSigningKeys, string? mistake)
     {
-        (Text, Source, Jwt) = (text, source, jwt);
+        (Text, Source, Jwt, Mistake) = (text, source, jwt, mistake);
         Signature = new JwtSignature(text, jwt.Issuer, AccountClaims.Issuer);
+        if (mistake is not null)
+        {
+            return;
+        }
+
         Imports = [.. jwt.Claims.Imports.Select(static import => new SignedImport(import))];
+        foreach (var mapping in jwt.Claims.ToMappings())
+        {
+            if (Check(mapping) is { } wrong)
+            {
+                _wrongMappings.Add(wrong);
+            }
+            else
+            {
+                _mappings.Add(mapping);
+            }
+        }
+
         foreach (var key in jwt.Claims.SigningKeys)
         {
             _signers[key.Key] = key.Template;
@@ -56,7 +76,16 @@ internal sealed class SignedAccount
     public AccountClaims Claims => Jwt.Claims;
 
     /// <summary>The imports that the account's JWT asks for.</summary>
-    public IReadOnlyList<SignedImport> Imports { get; }
+    public IReadOnlyList<SignedImport> Imports { get; } = [];
+
+    /// <summary>
+    /// Why the account cannot be used; null if it can. Such a JWT has its place in the <see cref="ClaimOrder"/> all the same, since an older one may lack its
+    /// revocations.
+    /// </summary>
+    public string? Mistake { get; }
+
+    /// <summary>One line for each mapping that the account does without.</summary>
+    public IReadOnlyList<string> WrongMappings => _wrongMappings;
 
     /// <summary>Hash of <see cref="Text"/>, by which servers compare their accounts.</summary>
     public byte[] Hash => field ??= SHA256.HashData(Encoding.UTF8.GetBytes(Text));
@@ -70,15 +99,19 @@ internal sealed class SignedAccount
         return problem;
     }
 
-    /// <summary>
-    /// Reads an account JWT without verifying <see cref="Signature"/>. As in nats-server, any mistake in the claims rejects the whole account.
-    /// </summary>
+    /// <summary>Reads an account JWT without verifying <see cref="Signature"/>. A <see cref="Mistake"/> in its claims is no error.</summary>
     public static string? Decode(string text, string source, TrustedOperators operators, out SignedAccount? account)
     {
         account = null;
-        if (JwtReader.Decode<AccountClaims>(text, out var jwt) is { } problem)
+        var unreadable = JwtReader.Decode<AccountClaims>(text, out var jwt);
+        if (unreadable is not null)
         {
-            return problem;
+            if (JwtReader.Decode<UnreadAccountClaims>(text, out var bare) is not null)
+            {
+                return unreadable;
+            }
+
+            jwt = new() { Issuer = bare!.Issuer, Subject = bare.Subject, IssuedAt = bare.IssuedAt };
         }
 
         if (UserKey.TryParse(jwt!.Subject, PrefixByte.Account) is null)
@@ -88,16 +121,18 @@ internal sealed class SignedAccount
 
         if (!operators.Trust(jwt.Issuer))
         {
-            return "not signed by trusted operator";
+            return TrustedOperators.Problem;
         }
 
-        var mistake = Check(jwt.Claims);
-        account = mistake is null ? new SignedAccount(text, source, jwt, operators.WantSigningKeys(jwt.Issuer)) : null;
-        return mistake;
+        account = new SignedAccount(text, source, jwt, operators.WantSigningKeys(jwt.Issuer), unreadable ?? Check(jwt.Claims));
+        return null;
     }
 
     /// <summary>Whether a key may sign users of this account. Also returns the key's rights template, if it has one.</summary>
     public bool TryFindSigner(string key, out RightsClaims? rights) => _signers.TryGetValue(key, out rights);
+
+    /// <summary>Whether a key may sign other things than users for this account. One with a template may not: it is given away to sign users alone.</summary>
+    public bool IsSpokenForBy(string key) => TryFindSigner(key, out var template) && template is null;
 
     /// <summary>Finds the export for an import: the one with exactly that subject, or else one whose pattern covers it.</summary>
     public ExportClaims? FindExport(ImportOptions import)
@@ -123,7 +158,7 @@ internal sealed class SignedAccount
                 Storage = Claims.ToStorage(),
                 Exports = [.. Claims.Exports.Select(export => export.ToOptions(importersOf(export)))],
                 Imports = imports,
-                Mappings = [.. Claims.ToMappings()],
+                Mappings = _mappings,
                 Trace = Claims.Trace is { Dest.Length: > 0 } trace ? new(trace.Dest, trace.Sampling > 0 ? trace.Sampling : 100) : null,
             };
         }
@@ -154,24 +189,25 @@ internal sealed class SignedAccount
             return $"invalid export \"{wrong.Subject}\"";
         }
 
-        if (ListDestinations(claims).Any(static text => text.AsSpan().ContainsAny(" \t\r\n")))
+        if (HasWhiteSpace(claims.Trace?.Dest) || claims.Exports.Any(static export => HasWhiteSpace(export.ServiceLatency?.Results)))
         {
-            return "the destination of a mapping, a trace or a latency report has white space";
+            return "the destination of a trace or a latency report has white space";
         }
 
         return claims.DefaultPermissions.AreValid && claims.SigningKeys.All(static key => UserKey.TryParse(key.Key, PrefixByte.Account) is not null)
-            ? AccountRules.CheckMappings(claims.ToMappings()).FirstOrDefault()
+            ? null
             : "its default permissions or signing keys are invalid";
     }
 
-    /// <summary>Subjects, or their tokens, that the server writes into lines of the protocol. A function is replaced before, and may have blanks.</summary>
-    private static IEnumerable<string?> ListDestinations(AccountClaims claims) =>
-    [
-        claims.Trace?.Dest,
-        .. claims.Exports.Select(static export => export.ServiceLatency?.Results),
-        .. claims.ToMappings().SelectMany(static mapping => mapping.Destinations).SelectMany(static one => one.Subject.Split('.'))
-            .Where(static token => token is not ['{', '{', _, .., '}', '}']),
-    ];
+    /// <summary>A function in a destination is replaced before the subject is used, and may have blanks.</summary>
+    private static string? Check(MappingOptions mapping) =>
+        mapping.Destinations.SelectMany(static one => one.Subject.Split('.'))
+            .Any(static token => token is not ['{', '{', _, .., '}', '}'] && HasWhiteSpace(token))
+            ? "the destination of a mapping has white space"
+            : AccountRules.CheckMappings([mapping]).FirstOrDefault();
+
+    /// <summary>The server writes destinations into lines of the protocol, where white space would end them.</summary>
+    private static bool HasWhiteSpace(string? subject) => subject.AsSpan().ContainsAny(" \t\r\n");
 
     private static bool IsAbove(int count, long limit) => limit >= 0 && count > limit;
 

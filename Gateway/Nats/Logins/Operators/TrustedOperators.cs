@@ -6,7 +6,12 @@ namespace Bayou.Gateway.Logins.Operators;
 /// <summary>Keys that may sign accounts.</summary>
 internal sealed class TrustedOperators
 {
-    private readonly HashSet<string> _keys = new(StringComparer.Ordinal);
+    /// <summary>nats-server's error message for a JWT of any other key.</summary>
+    public const string Problem = "not signed by trusted operator";
+
+    /// <summary>Each key with the JWTs of operators that name it; with none if it is configured by itself.</summary>
+    private readonly Dictionary<string, List<Jwt<OperatorClaims>>> _keys = new(StringComparer.Ordinal);
+
     private readonly HashSet<string> _strictKeys = new(StringComparer.Ordinal);
 
     /// <exception cref="InvalidDataException">An operator's JWT or key is invalid; the message is for an operator.</exception>
@@ -22,8 +27,12 @@ internal sealed class TrustedOperators
             Add(jwt!);
         }
 
-        _keys.UnionWith(options.TrustedKeys);
-        if (_keys.FirstOrDefault(static key => UserKey.TryParse(key, PrefixByte.Operator) is null) is { } wrong)
+        foreach (var key in options.TrustedKeys)
+        {
+            _keys[key] = [];
+        }
+
+        if (_keys.Keys.FirstOrDefault(static key => UserKey.TryParse(key, PrefixByte.Operator) is null) is { } wrong)
         {
             throw new InvalidDataException($"trusted_keys must be public keys of operators, not \"{wrong}\"");
         }
@@ -35,7 +44,16 @@ internal sealed class TrustedOperators
     /// <summary>URL of an HTTP server that an operator names for its accounts; null for none.</summary>
     public string? AccountServer { get; private set; }
 
-    public bool Trust(string key) => _keys.Contains(key);
+    /// <summary>Whether a key is one of an operator, even of one that has expired since the start.</summary>
+    public bool Trust(string key) => _keys.ContainsKey(key);
+
+    /// <summary>Whether a key is one of an operator that is valid at a time, in seconds since 1970.</summary>
+    public bool Trust(string key, long now) => _keys.TryGetValue(key, out var jwts) && (jwts.Count == 0 || jwts.Exists(jwt => jwt.CheckTime(now) is null));
+
+    /// <summary>Why one of the operators is not valid at a time; null if all are.</summary>
+    public string? CheckTime(long now) => _keys.Values.SelectMany(static jwts => jwts)
+        .Select(jwt => jwt.CheckTime(now) is { } problem ? $"operator {jwt.Subject} is not valid: {problem}" : null)
+        .FirstOrDefault(static problem => problem is not null);
 
     /// <summary>Whether accounts that this key has signed need signing keys for their users.</summary>
     public bool WantSigningKeys(string key) => _strictKeys.Contains(key);
@@ -50,14 +68,14 @@ internal sealed class TrustedOperators
                 $"operator {jwt.Subject} needs nats-server {claims.AssertServerVersion}, and Bayou behaves as {ServerIdentity.NatsVersion}");
         }
 
-        _keys.UnionWith(claims.SigningKeys);
+        foreach (var key in claims.StrictSigningKeyUsage ? claims.SigningKeys : claims.SigningKeys.Append(jwt.Subject))
+        {
+            _keys[key] = [.. _keys.GetValueOrDefault(key) ?? [], jwt];
+        }
+
         if (claims.StrictSigningKeyUsage)
         {
             _strictKeys.UnionWith(claims.SigningKeys);
-        }
-        else
-        {
-            _keys.Add(jwt.Subject);
         }
 
         if (claims.AccountServerUrl.StartsWith("http", StringComparison.OrdinalIgnoreCase))

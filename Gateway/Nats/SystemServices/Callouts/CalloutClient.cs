@@ -24,7 +24,7 @@ internal sealed class CalloutClient(
     /// <summary>How often to check, while waiting for the answer, whether the client has closed or timed out.</summary>
     private static readonly TimeSpan WaitInterval = TimeSpan.FromSeconds(1);
 
-    private readonly string _inbox = $"$SYS._INBOX.{ServerIdentity.NewName()}.";
+    private readonly string _inbox = $"{CalloutQuestion.Inboxes}{ServerIdentity.NewName()}.";
     private readonly AwaitedReplies<string, byte[]> _awaited = new();
     private readonly ConditionalWeakTable<Account, Lazy<InternalPublishers>> _accounts = [];
 

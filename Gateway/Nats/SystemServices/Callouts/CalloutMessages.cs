@@ -43,6 +43,7 @@ internal sealed class CalloutMessages(
                     Id = identity.Id,
                     Version = ServerIdentity.NatsVersion,
                     Cluster = accounts.ClusterName,
+                    Tags = settings.Options.Tags is [_, ..] tags ? tags : null,
                     Xkey = question.EncryptionKey is null ? null : _curve.Value.GetPublicKey(),
                 },
                 ClientInfo = Describe(client, question.Client),
@@ -71,17 +72,20 @@ internal sealed class CalloutMessages(
         var text = Encoding.UTF8.GetString(isEncrypted ? _curve.Value.Open(reply, question.EncryptionKey!) : reply);
         Jwt<UserClaims>? found = null;
         var problem = JwtReader.Read<CalloutResponseClaims>(text, out var response)
-            ?? Check(response!, user)
+            ?? Check(response!, user, question.Account)
             ?? JwtReader.Read(response!.Claims.Jwt, out found)
             ?? (found!.Subject == user ? null : "auth callout response has another user than the expected one");
         return problem is null
-            ? new CalloutAnswer(question, found) { Signer = isEncrypted ? null : response!.Issuer }
+            ? new CalloutAnswer(question, found) { Signer = response!.Issuer }
             : new CalloutAnswer(question, User: null, problem);
     }
 
-    private string? Check(Jwt<CalloutResponseClaims> response, string user) => response.CheckTime(time.GetUtcNow().ToUnixTimeSeconds())
+    private string? Check(Jwt<CalloutResponseClaims> response, string user, string account) =>
+        response.CheckTime(time.GetUtcNow().ToUnixTimeSeconds())
         ?? (response.Subject != user ? "auth callout response is not for expected user"
             : response.Audience != identity.Id ? "auth callout response is not for server"
+            : settings.Options.Operator.IsUsed && response.Claims.IssuerAccount is [_, ..] named && named != account
+                ? $"auth callout response issuer account {GoQuote.Quote(Encoding.UTF8.GetBytes(named))} is not the callout account"
             : response.Claims.Error.Length > 0 ? $"auth callout service returned an error: {GoQuote.Quote(Encoding.UTF8.GetBytes(response.Claims.Error))}"
             : null);
 

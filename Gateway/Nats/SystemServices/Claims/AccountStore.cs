@@ -27,7 +27,7 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
     /// <summary>Takes a JWT that the operator has pushed.</summary>
     /// <returns>The error; null on success.</returns>
     public string? Push(SignedAccount account) =>
-        Change(known => known.Refuse(account, winsTie: true) is { } refusal ? (known, refusal) : Add(known, [account]));
+        Change(known => Refuse(known, account, winsTie: true) is { } refusal ? (known, refusal) : Add(known, [account]));
 
     /// <summary>Takes JWTs of other servers. These may have missed an update or a deletion, so what is outdated is passed over.</summary>
     /// <param name="accounts">The JWTs, perhaps several of one account.</param>
@@ -35,7 +35,7 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
     /// <returns>Why not all accounts were stored; null on success.</returns>
     public string? Merge(IReadOnlyList<SignedAccount> accounts, bool areFetched) => Change(known => Add(known,
     [
-        .. accounts.Select(Recent.Correct).OfType<SignedAccount>().Where(account => known.Refuse(account, winsTie: areFetched) is null)
+        .. accounts.Select(Recent.Correct).OfType<SignedAccount>().Where(account => Refuse(known, account, winsTie: areFetched) is null)
             .GroupBy(static account => account.Name).Select(static sent => sent.MaxBy(static account => account.Jwt.IssuedAt)!),
     ]));
 
@@ -60,6 +60,9 @@ internal sealed class AccountStore(ReloadableSettings settings, IAccountReload r
 
     /// <summary>Rebuilds the accounts without expired activations, and without JWTs whose signatures have proved invalid.</summary>
     public void Refresh() => reload.Apply(known => known.With([], Now));
+
+    private string? Refuse(OperatorAccounts known, SignedAccount account, bool winsTie) =>
+        known.Trust(account.Jwt.Issuer, Now) ? known.Refuse(account, winsTie) : TrustedOperators.Problem;
 
     private string? Change(Func<OperatorAccounts, (OperatorAccounts Accounts, string? Problem)> change)
     {

@@ -296,17 +296,22 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
 
     /// <summary>
     /// Stores an updated account, which must be the one that the subject names, if any. A cache takes only accounts that it already holds, and those with
-    /// streams.
+    /// streams. A resolver in memory takes only those that are preloaded, since a reload would drop any other.
     /// </summary>
     private void Update(Request request, string? name)
     {
         var problem = Accounts.Read(request.Text, out var account)
-            ?? (name is not null && name != account!.Name ? "subject does not match jwt content" : null);
+            ?? (name is not null && name != account!.Name ? "subject does not match jwt content" : null)
+            ?? account!.Mistake ?? (account.WrongMappings is [var wrong, ..] ? wrong : null);
         var message = "jwt updated";
         if (problem is null && Options.IsCache && Accounts.Find(account!.Name) is null && _table.Find(account.Name) is not { Router.HasStreams: true })
         {
             message = "jwt update cache skipped";
             _store.Recent.Note(account);
+        }
+        else if (problem is null && !Accounts.MayGrow && !Accounts.IsPreloaded(account!.Name))
+        {
+            message = "jwt update skipped";
         }
         else
         {
@@ -381,7 +386,7 @@ internal sealed partial class ClaimsService : BackgroundService, IInternalSubscr
         var problem = AccountDeletion.Read(text, out deletion);
         return !Options.AllowDelete && !Options.IsCache ? "delete must be enabled in server config"
             : deletion is null ? problem
-            : deletion.Jwt.Subject != deletion.Jwt.Issuer || !Accounts.Trust(deletion.Jwt.Issuer) ? "not trusted"
+            : deletion.Jwt.Subject != deletion.Jwt.Issuer || !Accounts.Trust(deletion.Jwt.Issuer, _time.GetUtcNow().ToUnixTimeSeconds()) ? "not trusted"
             : deletion.Names.Contains(_store.Settings.SystemAccount) ? "not allowed to delete system account"
             : null;
     }

@@ -88,7 +88,7 @@ internal static partial class OperatorSchema
             o, operators => operators with { UrlTls = reader.ReadBlock(TlsKeys, entry, "resolver_tls", operators.UrlTls) }))
             .Means("TLS for `URL(https://…)`.").Reloads("Gateway.Operator.UrlTls"),
         Option.String<ServerOptions>("default_sentinel", (o, value) => Set(o, operators => operators with { Sentinel = value.Length == 0 ? null : value }))
-            .Means("JWT of a bearer user that clients without a JWT become, usually so that the auth callout of its account decides about them.")
+            .Means("JWT of a bearer user that clients without a user JWT become, usually so that the auth callout of its account decides about them.")
             .Secret("Gateway.Operator.Sentinel").Reloads("Gateway.Operator.Sentinel"),
         new ConfigOption<ServerOptions>
         {

@@ -9,6 +9,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports;
 using Bayou.TestKit;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using NATS.NKeys;
 using Xunit;
 
@@ -205,6 +206,27 @@ public sealed class ConnectionLoginTests : IDisposable
         Assert.True(_device.IsClosed);
     }
 
+    [Fact]
+    public void OperatorThatHasExpired_KeepsItsClients_AndLetsNoMoreIn()
+    {
+        using var signer = new TestOperator();
+        using var user = new TestUserKey();
+        var time = new FakeTimeProvider(DateTimeOffset.FromUnixTimeSeconds(9));
+        var trusted = TestOperator.Sign(signer.Key, signer.Key.Public, new { type = "operator", version = 2 }, expires: 10);
+        var options = new OperatorOptions { Operators = [trusted], Accounts = [signer.SignAccount()] };
+        var settings = new ReloadableSettings(new GatewayOptions { Operator = options }, time);
+        using var login = new ConnectionLogin(_device, new LoginServices(
+            settings, new AccountTable(new SubjectRouter(), time), _passwords, _service, new RefusalCounts(), time, NullLogger.Instance));
+        var connect = new ConnectOptions { Jwt = signer.SignUser(user, new { bearer_token = true }) };
+        Assert.Equal(ProtocolError.None, login.Judge(connect).Error);
+
+        time.Advance(TimeSpan.FromSeconds(1));
+        settings.Replace(settings.Now.Next(new GatewayOptions { Operator = options with { Accounts = [signer.SignAccount(issuedAt: 2)] } }, time));
+        login.JudgeAgain();
+        Assert.False(_device.IsClosed);
+        Assert.Equal(ProtocolError.AuthorizationViolation, login.Judge(connect).Error);
+    }
+
     private static GatewayOptions WithAccounts(TestOperator signer, params string[] accounts) =>
         new() { Operator = new OperatorOptions { Operators = [signer.Jwt], Accounts = accounts } };
 
@@ -235,7 +257,10 @@ public sealed class ConnectionLoginTests : IDisposable
         public string? Issuer { get; set; }
 
         public Task<CalloutAnswer> AskAsync(CalloutQuestion question, ILoginConnection client) => Task.FromResult(
-            new CalloutAnswer(question, new Jwt<UserClaims> { Issuer = Issuer ?? question.Issuer, Audience = AccountNames.Global, Name = Name }));
+            new CalloutAnswer(question, new Jwt<UserClaims> { Issuer = Issuer ?? question.Issuer, Audience = AccountNames.Global, Name = Name })
+            {
+                Signer = question.Issuer,
+            });
     }
 
     private sealed class Device : ILoginConnection

@@ -69,9 +69,10 @@ public sealed class AccountAssemblyTests : IDisposable
     [InlineData("a.b", true)]
     public void SubjectToWhichTheServerPublishes_MustBeOneWord(string subject, bool isValid)
     {
+        var mappings = new { m = new[] { new { subject = "{{ random(2) }}." + subject } }, n = new[] { new { subject = "o" } } };
+        Assert.Equal(isValid ? "mn" : "n", string.Concat(Build(_operator.SignAccount(new { mappings })).Accounts.Single().Mappings.Select(one => one.Source)));
         object[] claims =
         [
-            new { mappings = new { m = new[] { new { subject = "{{ random(2) }}." + subject } } } },
             new { trace = new { dest = subject } },
             new { exports = new[] { new { subject = "ask", type = "service", service_latency = new { sampling = 100, results = subject } } } },
         ];
@@ -103,6 +104,26 @@ public sealed class AccountAssemblyTests : IDisposable
         Assert.Equal((0, null), Count(free, Activate("a.x", kind: "service")));
         Assert.Equal((0, null), Count(free, Activate("a.x", signer: _importer)));
         Assert.Equal((0, null), Count(free, ""));
+    }
+
+    [Theory]
+    [InlineData(false, 1)]
+    [InlineData(true, 0)]
+    public void Activation_NeedsAKeyWithoutAScope(bool isScoped, int imports)
+    {
+        using var key = new TestUserKey(PrefixByte.Account);
+        object[] keys = [isScoped ? new { kind = "user_scope", key = key.Public } : key.Public];
+        var exporter = _operator.SignAccount(new { exports = new[] { new { subject = "a.*", type = "stream", token_req = true } }, signing_keys = keys });
+        var claims = new { subject = "a.x", kind = "stream", type = "activation", version = 2, issuer_account = _operator.Account.Public };
+        Assert.Equal(imports, Count(exporter, TestOperator.Sign(key, _importer.Public, claims)).Count);
+    }
+
+    [Fact]
+    public void Tiers_TakeThePlaceOfFlatLimits()
+    {
+        var limits = new { disk_storage = -1, tiered_limits = new { R1 = new { disk_storage = 5 } } };
+        var tier = Assert.Single(Build(_operator.SignAccount(new { limits })).Accounts.Single().Storage!);
+        Assert.Equal((1, 5), (tier.Replicas, tier.MaxFileBytes));
     }
 
     [Fact]

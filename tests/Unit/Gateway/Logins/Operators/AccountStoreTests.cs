@@ -1,8 +1,11 @@
+using System.Text.Json.Nodes;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Claims;
 using Bayou.TestKit;
+using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
 namespace Bayou.Unit.Gateway.Logins.Operators;
@@ -75,6 +78,56 @@ public sealed class AccountStoreTests : IDisposable
         _store.Recent.Note(Issue(2));
         Assert.Null(_store.Merge([Issue(1)], areFetched: true));
         Assert.Equal(2, Assert.Single(_store.Accounts.All).Jwt.IssuedAt);
+    }
+
+    /// <summary>nats-server stores some JWTs that Bayou would not take in a push. An older one in their place would undo their revocations.</summary>
+    [Theory]
+    [InlineData("""{"mappings":{"a.*":[{"subject":"b.{{wildcard(2)}}"}]}}""", true)]
+    [InlineData("""{"trace":{"dest":"a b"}}""", false)]
+    [InlineData("""{"exports":[{"subject":"a","type":"stream"}],"limits":{"exports":0}}""", false)]
+    [InlineData("""{"exports":[null]}""", false)]
+    [InlineData("""{"signing_keys":[{"kind":"unheard_of"}]}""", false)]
+    public void NewerJwtWithAMistake_OutweighsAnOlderOne_ByWhateverWayItComes(string claims, bool isUsable)
+    {
+        using var user = new TestUserKey();
+        var (name, older) = (_signer.Account.Public, _signer.SignAccount());
+        var newer = _signer.SignAccount(JsonNode.Parse(claims), issuedAt: 2);
+        var preloading = _store.Options with { Accounts = [older] };
+        Assert.Null(_store.Push(Issue(1)));
+        var preloaded = OperatorAccounts.Load(preloading with { Accounts = [newer] }, now: 0, directory: _settings.Now.Directory);
+        File.WriteAllText(Path.Combine(preloading.Directory!, name + ".jwt"), newer);
+        var started = OperatorAccounts.Load(preloading, now: 0, directory: _settings.Now.Directory);
+        Assert.Empty(started.Unstored);
+        Assert.Null(_store.Accounts.Read(newer, out var sent) ?? _store.Merge([sent!], areFetched: false));
+
+        Assert.All([started, OperatorAccounts.Load(preloading, now: 0, started, _settings.Now.Directory), preloaded, _store.Accounts], accounts =>
+        {
+            Assert.Equal(ClaimOrder.Older, accounts.Refuse(Issue(1), winsTie: true));
+            Assert.Contains(name, Assert.Single(accounts.Problems), StringComparison.Ordinal);
+            Assert.Equal(isUsable ? 0 : null, accounts.FindOptions(name)?.Mappings.Count);
+            Assert.Equal(isUsable, LogIn(accounts) is JwtAttempt);
+        });
+        Assert.Null(_store.Push(Issue(3)));
+        Assert.IsType<JwtAttempt>(LogIn(_store.Accounts));
+
+        LoginAttempt LogIn(OperatorAccounts accounts) =>
+            new OperatorUsers(accounts, "$SYS").Find(new ConnectOptions { Jwt = _signer.SignUser(user) }, nonce: null, address: null, now: 0);
+    }
+
+    [Fact]
+    public void OperatorThatHasExpired_SignsNoMoreAccounts()
+    {
+        var time = new FakeTimeProvider(DateTimeOffset.FromUnixTimeSeconds(9));
+        var trusted = TestOperator.Sign(_signer.Key, _signer.Key.Public, new { type = "operator", version = 2 }, expires: 10);
+        var options = new GatewayOptions { Operator = _store.Options with { Operators = [trusted] } };
+        var settings = new ReloadableSettings(options, time);
+        var store = new AccountStore(settings, new Reload(settings), time);
+        Assert.Null(store.Push(Issue(1)));
+
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal("not signed by trusted operator", store.Push(Issue(2)));
+        Assert.Null(store.Merge([Issue(2)], areFetched: true));
+        Assert.Equal(1, Assert.Single(store.Accounts.All).Jwt.IssuedAt);
     }
 
     public void Dispose()

@@ -178,14 +178,44 @@ public sealed class OperatorUsersTests : IDisposable
             var users = Load(_operator.SignAccount(new { authorization = new { auth_users = auth, allowed_accounts = new[] { allowed } } }), other);
             var ann = Assert.IsType<AnsweredAttempt>(Answer(users, inIt, _operator.Account.Public));
             Assert.Equal((tenant.Public, "ann", null, null), (ann.Account, ann.Name, ann.Rules, ann.Limits));
-            Assert.Equal(["bob"], Answer(users, scoped, signer: null).Rules!.Permissions.Publish.Allow);
+            Assert.Equal(["bob"], Answer(users, scoped).Rules!.Permissions.Publish.Allow);
             Assert.Contains("signing key is unknown", Assert.IsType<RefusedAttempt>(Answer(users, inIt, tenant.Public)).Reason, StringComparison.Ordinal);
         }
 
         var strict = Load(_operator.SignAccount(new { authorization = new { auth_users = auth } }), other);
-        Assert.Contains("not permitted", Assert.IsType<RefusedAttempt>(Answer(strict, inIt, signer: null)).Reason, StringComparison.Ordinal);
-        Assert.Equal(_operator.Account.Public, Assert.IsType<AnsweredAttempt>(Answer(strict, _operator.SignUser(_user), signer: null)).Account);
-        Assert.IsType<RefusedAttempt>(Answer(Load(_operator.SignAccount(), other), inIt, signer: null));
+        Assert.Contains("not permitted", Assert.IsType<RefusedAttempt>(Answer(strict, inIt)).Reason, StringComparison.Ordinal);
+        Assert.Equal(_operator.Account.Public, Assert.IsType<AnsweredAttempt>(Answer(strict, _operator.SignUser(_user))).Account);
+        Assert.IsType<RefusedAttempt>(Answer(Load(_operator.SignAccount(), other), inIt));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void AnswerOfAService_NeedsAKeyWithoutAScope(bool isScoped)
+    {
+        object[] keys = [isScoped ? new { kind = "user_scope", key = _signer.Public } : _signer.Public];
+        var users = Load(_operator.SignAccount(new { authorization = new { auth_users = new[] { _user.Public } }, signing_keys = keys }));
+        Assert.Equal(isScoped, Answer(users, _operator.SignUser(_user), _signer.Public) is RefusedAttempt);
+    }
+
+    [Fact]
+    public void ClientThatAServiceAdmitsBesideItself_NeitherHearsNorAnswersQuestions()
+    {
+        var users = Load(_operator.SignAccount(new { authorization = new { auth_users = new[] { _user.Public } } }));
+        var guest = Answer(users, _operator.SignUser(_user)).Rules!.Permissions;
+        Assert.All([guest.Publish, guest.Subscribe], rights => Assert.Equal(["$SYS.REQ.USER.AUTH", "$SYS._INBOX.>"], rights.Deny));
+        var service = users.Find(new ConnectOptions { Jwt = _operator.SignUser(_user) }, "nonce", address: null, Now).Rules!.Permissions;
+        Assert.Equal((1, 0), (service.Publish.Deny.Count, service.Subscribe.Deny.Count));
+    }
+
+    [Fact]
+    public void Sentinel_StandsInForAllThatIsNoJwtOfAUser()
+    {
+        var (sentinel, own) = (_operator.SignUser(_user, new { bearer_token = true }), _operator.SignUser(_user));
+        var users = new Authenticator(new GatewayOptions { Operator = new OperatorOptions { Operators = [_operator.Jwt], Sentinel = sentinel } });
+        string?[] others = [null, "", "token", "eyJhbGciOiJSUzI1NiJ9.eyJzdWIiOiJ4In0.c2ln", _operator.SignAccount()];
+        Assert.All(others, jwt => Assert.Equal(sentinel, users.Identify(new ConnectOptions { Jwt = jwt }, certificate: null).Jwt));
+        Assert.Equal(own, users.Identify(new ConnectOptions { Jwt = own }, certificate: null).Jwt);
     }
 
     [Theory]
@@ -277,10 +307,10 @@ public sealed class OperatorUsersTests : IDisposable
         new(OperatorAccounts.Load(new OperatorOptions { Operators = [_operator.Jwt], Accounts = accounts }, Now), "$SYS");
 
     /// <summary>Has the service of the operator's account answer with this user.</summary>
-    private LoginAttempt Answer(OperatorUsers users, string jwt, string? signer)
+    private LoginAttempt Answer(OperatorUsers users, string jwt, string? signer = null)
     {
         Assert.Null(JwtReader.Read<UserClaims>(jwt, out var user));
         var question = new CalloutQuestion(_operator.Account.Public, _operator.Account.Public, EncryptionKey: null, new ConnectOptions());
-        return users.Find(new CalloutAnswer(question, user) { Signer = signer }, user!, address: null, Now);
+        return users.Find(new CalloutAnswer(question, user) { Signer = signer ?? _operator.Account.Public }, user!, address: null, Now);
     }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Logins.Operators;
@@ -21,6 +22,7 @@ public sealed class CalloutClientTests : IDisposable
 
     private readonly FakeTimeProvider _time = new();
     private readonly PasswordChecks _turns = new();
+    private readonly ReloadableSettings _settings;
     private readonly AccountTable _accounts;
     private readonly ServerIdentity _identity;
     private readonly CalloutClient _callouts;
@@ -31,7 +33,7 @@ public sealed class CalloutClientTests : IDisposable
     public CalloutClientTests()
     {
         // So long that no test gets there before a busy machine has written a question.
-        var settings = new ReloadableSettings(new GatewayOptions { AuthTimeout = TimeSpan.FromHours(1) }, TimeProvider.System);
+        var settings = _settings = new ReloadableSettings(new GatewayOptions { AuthTimeout = TimeSpan.FromHours(1), Tags = ["az:1"] }, TimeProvider.System);
         _accounts = new AccountTable(new SubjectRouter(), _time);
         _identity = new ServerIdentity("me", Moment.Now(_time), KeyPair.CreatePair(PrefixByte.Server));
         var addresses = new AdvertisedAddresses(settings, static () => 1, static () => 0);
@@ -48,6 +50,7 @@ public sealed class CalloutClientTests : IDisposable
         Assert.Equal((_identity.Id, _issuer.Public, CalloutRequestClaims.Audience), (asked!.Issuer, asked.Subject, asked.Audience));
         Assert.Equal(("me", _identity.Id, "0.0.0.0"), (asked.Claims.ServerId.Name, asked.Claims.ServerId.Id, asked.Claims.ServerId.Host));
         Assert.Equal(("ann", "Client", "nats"), (asked.Claims.ClientInfo.User, asked.Claims.ClientInfo.Kind, asked.Claims.ClientInfo.Type));
+        Assert.Contains("\"tags\":[\"az:1\"]", JsonSerializer.Serialize(asked, JwtJson.ToWrite<Jwt<CalloutRequestClaims>>()), StringComparison.Ordinal);
         Assert.Equal(CredentialClaims.Of(Ann), asked.Claims.ConnectOpts);
         Assert.Equal(3600, asked.Expires - _time.GetUtcNow().ToUnixTimeSeconds());
     }
@@ -58,7 +61,7 @@ public sealed class CalloutClientTests : IDisposable
         var key = KeyPair.FromSeed(_curve.Seed);
         var question = Question with { EncryptionKey = _curve.Public };
         var answer = await AskAsync(request => Answer(request), question, key);
-        Assert.Equal(("ann", null), (answer.User?.Name, answer.Signer));
+        Assert.Equal(("ann", _issuer.Public), (answer.User?.Name, answer.Signer));
     }
 
     [Fact]
@@ -74,6 +77,15 @@ public sealed class CalloutClientTests : IDisposable
         await RefuseAsync("no reason supplied", static _ => "");
         await RefuseAsync("3 chunks", static _ => "yes");
         await RefuseAsync("signature", request => Answer(request)[..^4] + "AAAA");
+    }
+
+    [Fact]
+    public async Task AnswerInTheNameOfAnotherAccount_IsNone_WithAnOperator()
+    {
+        using var signer = new TestOperator();
+        _settings.Replace(_settings.Now.Next(_settings.Options with { Operator = new OperatorOptions { Operators = [signer.Jwt] } }, _time));
+        await RefuseAsync("not the callout account", request => TestOperator.Sign(
+            _issuer, request.Claims.UserNkey, new { type = "authorization_response", version = 2, issuer_account = "OTHER" }, audience: _identity.Id));
     }
 
     [Fact]

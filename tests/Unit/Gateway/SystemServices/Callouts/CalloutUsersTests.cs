@@ -69,8 +69,18 @@ public sealed class CalloutUsersTests
         var users = new Authenticator(Options);
         Assert.Equal(["$SYS.REQ.USER.AUTH"], users.Find(new ConnectOptions { User = "auth" }, nonce: null)!.Rules!.Permissions.Publish.Deny);
         Assert.Null(users.Find(new ConnectOptions { User = "shop" }, nonce: null)!.Rules);
-        Assert.Equal(["$SYS.REQ.USER.AUTH"], Answer(new Jwt<UserClaims> { Audience = "AUTH" }).Rules!.Permissions.Publish.Deny);
     }
+
+    [Fact]
+    public void ClientThatTheServiceAdmitsBesideItself_NeitherHearsNorAnswersQuestions()
+    {
+        var guest = Answer(new Jwt<UserClaims> { Audience = "AUTH" }).Rules!.Permissions;
+        Assert.All([guest.Publish, guest.Subscribe], rights => Assert.Equal(["$SYS.REQ.USER.AUTH", "$SYS._INBOX.>"], rights.Deny));
+    }
+
+    [Fact]
+    public void AnswerThatAnotherKeyHasSigned_RefusesTheClient() =>
+        Assert.IsType<RefusedAttempt>(Answer(new Jwt<UserClaims> { Audience = "SHOP" }, signer: "B"));
 
     [Fact]
     public void Answer_PutsTheClientIntoItsAccount()
@@ -121,10 +131,10 @@ public sealed class CalloutUsersTests
     private static void Refuse(string reason, Jwt<UserClaims> user, GatewayOptions? options = null) =>
         Assert.Contains(reason, Assert.IsType<RefusedAttempt>(Answer(user, options)).Reason, StringComparison.Ordinal);
 
-    private static LoginAttempt Answer(Jwt<UserClaims> user, GatewayOptions? options = null)
+    private static LoginAttempt Answer(Jwt<UserClaims> user, GatewayOptions? options = null, string signer = Issuer)
     {
         var question = new CalloutQuestion("AUTH", Issuer, EncryptionKey: null, new ConnectOptions());
-        var answer = new CalloutAnswer(question, user.Issuer.Length == 0 ? user with { Issuer = Issuer } : user);
+        var answer = new CalloutAnswer(question, user.Issuer.Length == 0 ? user with { Issuer = Issuer } : user) { Signer = signer };
         return new Authenticator(options ?? Options).Find(answer, IPAddress.Loopback, Now);
     }
 }
