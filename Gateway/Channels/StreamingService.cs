@@ -25,6 +25,7 @@ public sealed class StreamingService : IDisposable
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly ITimer _lateTimer;
     private CancellationTokenSource _withdrawal = new();
+    private Predicate<IInternalSubscriber>? _isDismissed;
     private long _heldBytes;
     private volatile bool _isLate;
     private bool _isCutOff;
@@ -133,6 +134,31 @@ public sealed class StreamingService : IDisposable
         }
     }
 
+    /// <summary>
+    /// Ends the subscriptions of one protocol for good, in all accounts, and makes no new ones for it. False if that has been done already.
+    /// </summary>
+    public bool TryDismiss(Predicate<IInternalSubscriber> isOfProtocol)
+    {
+        lock (_gate)
+        {
+            if (_isDismissed is not null)
+            {
+                return false;
+            }
+
+            _isDismissed = isOfProtocol;
+            Listeners.FindAll(IsDismissed).ForEach(static listener => listener.End());
+            foreach (var listeners in _listeners.Values)
+            {
+                listeners.RemoveAll(IsDismissed);
+            }
+
+            return true;
+        }
+
+        bool IsDismissed(Listener listener) => listener.Subscriber is { } subscriber && isOfProtocol(subscriber);
+    }
+
     /// <summary>Starts serving, now that the grains can be called.</summary>
     public void Begin()
     {
@@ -227,8 +253,13 @@ public sealed class StreamingService : IDisposable
 
     private void Listen(string subject, IInternalSubscriber subscriber, SubjectPredicate? predicate, InterestScope scope, SubjectRouter? router, bool isOffered)
     {
+        if (_isDismissed?.Invoke(subscriber) is true)
+        {
+            return;
+        }
+
         router ??= _router;
-        Track(new Listener(router, router.Subscribe(Encoding.UTF8.GetBytes(subject), subscriber, predicate, scope), isOffered));
+        Track(new Listener(router, router.Subscribe(Encoding.UTF8.GetBytes(subject), subscriber, predicate, scope), isOffered) { Subscriber = subscriber });
     }
 
     private void Track(Listener listener)
@@ -242,6 +273,9 @@ public sealed class StreamingService : IDisposable
 
     private readonly record struct Listener(SubjectRouter Router, InternalSubscription Subscription, bool IsOffered, bool IsRelay = false)
     {
+        /// <summary>Null for a subscription that was made elsewhere.</summary>
+        public IInternalSubscriber? Subscriber { get; init; }
+
         public void End() => Router.Unsubscribe(Subscription);
     }
 }

@@ -230,7 +230,10 @@ public static class GatewayServices
         provider.GetRequiredService<ILogger<RouteMesh>>(),
         provider.GetService<StreamingOptions>()?.ClusterId,
         provider.GetService<IResponderLease>(),
-        provider.GetService<StreamingOptions>()?.DiscoverPrefix);
+        provider.GetService<StreamingOptions>()?.DiscoverPrefix)
+    {
+        StandbyGroup = provider.GetService<StreamingOptions>()?.FaultToleranceGroup ?? "",
+    };
 
     private static ServerDescription CreateDescription(IServiceProvider provider) => new(
         provider.GetRequiredService<ReloadableSettings>(),

@@ -36,7 +36,7 @@ internal sealed class OtherClusters
     /// <summary>Passes messages on while the id is unique. Otherwise connect requests are refused through <paramref name="replies"/>.</summary>
     public IInternalSubscriber Guard(IInternalSubscriber subscriber, InternalPublishers? replies) => new Guarded(this, subscriber, replies);
 
-    private sealed class Guarded(OtherClusters clusters, IInternalSubscriber subscriber, InternalPublishers? replies) : IInternalSubscriber
+    internal sealed class Guarded(OtherClusters clusters, IInternalSubscriber subscriber, InternalPublishers? replies) : IInternalSubscriber
     {
         public void OnMessage(in PublishedMessage message)
         {

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan.Partitioning;
@@ -47,6 +48,9 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     private readonly OtherClusters? _otherClusters;
     private readonly AckCollectors _ackCollectors;
 
+    /// <summary>The routes over which a group may turn out to have this cluster id; null without routes, and for a server of a group or a partition.</summary>
+    private readonly RouteMesh? _routes;
+
     /// <summary>A reply or no-responders comes at once; only a very old NATS server stays silent instead.</summary>
     private static readonly TimeSpan DiscoveryTimeout = TimeSpan.FromSeconds(1);
 
@@ -80,7 +84,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         Partition? partition = null,
         PayloadCipher? cipher = null, SuperClusterMesh? mesh = null,
         FormerPartition? formerPartition = null,
-        IGatewayTroubles? troubles = null)
+        IGatewayTroubles? troubles = null,
+        RouteMesh? routes = null)
     {
         _partition = partition;
         _accounts = accounts;
@@ -88,6 +93,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
 
         // The active server of a group that shares a directory serves the clients of the whole group.
         var servesOthers = options.FaultToleranceGroup.Length > 0;
+        _routes = servesOthers || partition is not null ? null : routes;
         _clusterAcks = new AckPrefix("bayou." + options.ClusterId);
         _acks = partition?.Acks ?? (_router.HasUplink || servesOthers ? _clusterAcks : null);
         _formerAcks = partition is null ? formerPartition?.Acks : _clusterAcks;
@@ -175,13 +181,18 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     /// Starts to take publishes, acks and pings of open sessions, whose clients may have moved here from a lost server before this one can serve. Publishes and
     /// acks wait until it can.
     /// </summary>
-    public void Accept() => _accounts.Serve(
-        account => Accept(Find(account)),
-        account =>
-        {
-            Leave(account);
-            Find(account).Requests.StopListening();
-        });
+    public void Accept()
+    {
+        _routes?.Grown += GiveWayToGroup;
+        GiveWayToGroup();
+        _accounts.Serve(
+            account => Accept(Find(account)),
+            account =>
+            {
+                Leave(account);
+                Find(account).Requests.StopListening();
+            });
+    }
 
     /// <summary>Starts to take connect, subscribe, unsubscribe and close requests too. They wait until this server can serve.</summary>
     public void Offer() => _accounts.Serve(account => Offer(Find(account)), Leave);
@@ -234,6 +245,19 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     private StanAccount Find(string account) => Find(account == ChannelKey.Global ? _accounts.Global : _accounts.GetOrAdd(account));
 
     private StanAccount Find(Account account) => _served.GetOrAdd(account, static (known, self) => self.Open(known), this);
+
+    /// <summary>
+    /// The active server of a group answers this server's clients too, so each publish would be stored twice. This server does not begin again when the group
+    /// is away, or it would acknowledge into a store that the group's subscribers never read.
+    /// </summary>
+    private void GiveWayToGroup()
+    {
+        if (_routes?.FindStandbyGroup() is { } group
+            && _service.TryDismiss(static subscriber => subscriber is PublishSubscriber or RequestSubscriber or AckSubscriber or OtherClusters.Guarded))
+        {
+            StreamingLog.LeftToGroup(_logger, group);
+        }
+    }
 
     private void Leave(Account account) => _service.Leave(account.Router);
 

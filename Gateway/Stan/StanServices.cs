@@ -1,6 +1,7 @@
 using System.Diagnostics.Metrics;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Gateway.SystemServices.Monitoring;
@@ -36,5 +37,6 @@ public static class StanServices
             provider.GetService<PayloadCipher>(),
             provider.GetService<SuperClusterMesh>(),
             provider.GetService<FormerPartition>(),
-            provider.GetService<IGatewayTroubles>()));
+            provider.GetService<IGatewayTroubles>(),
+            provider.GetService<RouteMesh>()));
 }

@@ -46,6 +46,13 @@ internal static partial class StreamingLog
     [LoggerMessage(3009, LogLevel.Trace, "Processing ack for subid={Subscription}, seq={Sequence}")]
     public static partial void AckReceived(ILogger logger, SubscriptionId subscription, ulong sequence);
 
+    [LoggerMessage(
+        3016,
+        LogLevel.Warning,
+        "Group {Group} has the cluster id of this server, which passes its streaming clients on to that group until it is restarted; "
+            + "set streaming: false, or another cluster_id")]
+    public static partial void LeftToGroup(ILogger logger, string group);
+
     [LoggerMessage(3014, LogLevel.Error, "Decryption failed for message {Sequence} of channel {Channel}; the message is not delivered")]
     public static partial void NotDecrypted(ILogger logger, ChannelName channel, ulong sequence);
 }

@@ -22,6 +22,9 @@ internal sealed record RouteInfo
     /// <inheritdoc cref="StreamingIdKey"/>
     public const string StartedKey = "started";
 
+    /// <inheritdoc cref="StreamingIdKey"/>
+    public const string StandbyGroupKey = "ft_group";
+
     // A peer may send null for a text.
     [JsonPropertyName("server_id")]
     public string ServerId { get => field ?? ""; init; }
@@ -135,6 +138,10 @@ internal sealed record RouteInfo
     /// <summary>The cluster id of a Bayou server's streaming side; null for any other server, and for one that does not say.</summary>
     [JsonIgnore]
     public string? StreamingId => FindText(StreamingIdKey);
+
+    /// <summary>The fault-tolerant group of a Bayou server, active or standby; null if it is in none, or does not say.</summary>
+    [JsonIgnore]
+    public string? StandbyGroup => FindText(StandbyGroupKey);
 
     /// <summary>See <see cref="RoutePeer.Proof"/>; empty in the first INFO, which any caller can read.</summary>
     [JsonIgnore]

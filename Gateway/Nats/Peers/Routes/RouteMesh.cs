@@ -144,6 +144,16 @@ public sealed partial class RouteMesh : IClusterName
         return isWanted;
     }
 
+    /// <summary>The fault-tolerant group that this server is in; empty for none.</summary>
+    internal string StandbyGroup { get; init; } = "";
+
+    /// <summary>
+    /// The fault-tolerant group of another server that has this one's cluster id; null if no route leads to one. Interest in the group's subjects would not
+    /// tell, since any client may subscribe to those.
+    /// </summary>
+    public string? FindStandbyGroup() =>
+        Routes.Where(static route => !route.IsForeign).Select(static route => route.Remote?.StandbyGroup).FirstOrDefault(static group => group is not null);
+
     /// <summary>Raised when there is a route to one more server. Handlers must neither block nor throw.</summary>
     public event Action? Grown;
 
@@ -821,6 +831,11 @@ public sealed partial class RouteMesh : IClusterName
         if (_streamingId is not null)
         {
             description[RouteInfo.StreamingIdKey] = _streamingId;
+        }
+
+        if (StandbyGroup.Length > 0)
+        {
+            description[RouteInfo.StandbyGroupKey] = StandbyGroup;
         }
 
         return JsonSerializer.SerializeToElement(description, RouteJson.Default.JsonObject);
