@@ -192,12 +192,13 @@ public static class GatewayServices
 
     private static AccountTable CreateAccounts(IServiceProvider provider)
     {
+        var servesRoutes = provider.GetService<StreamingOptions>() is { FaultToleranceGroup.Length: > 0 } or { IsPartitioned: true };
         var accounts = new AccountTable(
             provider.GetRequiredService<SubjectRouter>(), provider.GetRequiredService<TimeProvider>(), provider.GetRequiredService<LimitCounts>())
         {
             ServerName = provider.GetRequiredService<ServerIdentity>().Name,
-            HasRemoteClients = provider.GetService<StreamingOptions>() is { FaultToleranceGroup.Length: > 0 } or { IsPartitioned: true }
-                || provider.GetRequiredService<SubjectRouter>().HasClusters,
+            HasRemoteClients = servesRoutes || provider.GetRequiredService<SubjectRouter>().HasClusters,
+            ServesRoutes = servesRoutes,
         };
         var settings = provider.GetRequiredService<ReloadableSettings>().Now;
         accounts.Apply(settings.Options, settings.Accounts?.Options);

@@ -14,6 +14,9 @@ namespace Bayou.Gateway.Accounts;
 /// </summary>
 public sealed class AccountTable : IStorageQuotas
 {
+    /// <summary>A route may name thousands of accounts at once, and logins need their turns at the source too.</summary>
+    private const int MaxRouteFetches = 8;
+
     private static readonly StorageQuota NoQuota = new();
     private static readonly StorageQuota EmptyQuota = new() { MaxBytes = 0 };
 
@@ -23,6 +26,8 @@ public sealed class AccountTable : IStorageQuotas
     private readonly ConcurrentDictionary<byte[], WeakReference<Account>>.AlternateLookup<ReadOnlySpan<byte>> _bySpan;
     private readonly HashSet<Account> _configured = [];
     private readonly Lock _adding = new();
+    private readonly HashSet<Account> _routeFetches = [];
+    private readonly Lock _fetching = new();
     private GatewayOptions _options = new();
 
     /// <summary>Number of entries at which the names of garbage-collected accounts are removed.</summary>
@@ -73,6 +78,9 @@ public sealed class AccountTable : IStorageQuotas
     /// Whether clients of other servers are served here, too. Their accounts are not known in advance, so every configured account counts as used.
     /// </summary>
     public bool HasRemoteClients { get; init; }
+
+    /// <summary>Whether the clients of the servers at the other end of routes are served here, as by a partition or the active server of a group.</summary>
+    public bool ServesRoutes { get; init; }
 
     /// <summary>Source from which unknown accounts are fetched on demand; null for none.</summary>
     internal IAccountSource? Source { get; set; }
@@ -125,6 +133,24 @@ public sealed class AccountTable : IStorageQuotas
     public Account? Find(string name) => Find(Encoding.UTF8.GetBytes(name));
 
     public Account GetOrAdd(ReadOnlySpan<byte> name) => Find(name) ?? Add(name.ToArray());
+
+    /// <summary>
+    /// The account in which a route shows interest. If the route's clients are served here, an unknown account is fetched, a few at a time. The source comes
+    /// back to the others, by <see cref="IsUsedOverRoutes"/>.
+    /// </summary>
+    internal Account GetForRoute(ReadOnlySpan<byte> name)
+    {
+        var account = GetOrAdd(name);
+        if (ServesRoutes && account.Options is null && account != Global && Source is not null)
+        {
+            _ = FetchForRouteAsync(account);
+        }
+
+        return account;
+    }
+
+    /// <summary>Whether clients of other servers in an account rely on this server.</summary>
+    internal bool IsUsedOverRoutes(string name) => ServesRoutes && name != AccountNames.Global && Find(name) is { Router.HasRouteInterest: true };
 
     StorageQuota IStorageQuotas.Find(string account, int replicas, bool isInMemory)
     {
@@ -194,6 +220,24 @@ public sealed class AccountTable : IStorageQuotas
         _options is { SuperCluster.IsUsed: true, JetStream: { IsEnabled: false, Domain: null } } && account.HasJetStream && account != System
             ? ApiSubjects.Select(subject => new ImportOptions { IsService = true, Account = System.Name, Subject = subject, IsShared = true })
             : [];
+
+    private async Task FetchForRouteAsync(Account account)
+    {
+        lock (_fetching)
+        {
+            if (_routeFetches.Count >= MaxRouteFetches || !_routeFetches.Add(account))
+            {
+                return;
+            }
+        }
+
+        // The source logs why an account cannot be fetched.
+        await LoadAsync(account.Name).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lock (_fetching)
+        {
+            _routeFetches.Remove(account);
+        }
+    }
 
     private void Configure(Account account, AccountOptions? options, IReadOnlyList<MappingOptions> mappings)
     {

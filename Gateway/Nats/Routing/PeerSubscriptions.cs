@@ -116,6 +116,7 @@ internal sealed class PeerSubscriptions(Peer peer)
 
             foreach (var removed in _byKey.Values)
             {
+                removed.Router.CountInterest(removed, delta: -1);
                 removed.Router.PassOn(removed, -removed.Count);
                 Array.ForEach(removed.Shadows, End);
             }
@@ -137,6 +138,7 @@ internal sealed class PeerSubscriptions(Peer peer)
     {
         subscription.Router.Stamp(subscription);
         subscription.Router.Tree.Insert(subscription);
+        subscription.Router.CountInterest(subscription, delta: 1);
         subscription.Router.PassOn(subscription, subscription.Count);
         subscription.Router.Watches.OnSubscribed(subscription.Subject);
     }
@@ -144,6 +146,7 @@ internal sealed class PeerSubscriptions(Peer peer)
     private static void End(PeerSubscription subscription)
     {
         subscription.Router.Tree.Remove(subscription);
+        subscription.Router.CountInterest(subscription, delta: -1);
         subscription.Router.PassOn(subscription, -subscription.Count);
     }
 

@@ -13,6 +13,7 @@ public sealed class SubjectRouter
     private volatile StreamImport[] _streamImports = [];
     private SubjectMappings? _mappings;
     private ulong _publisherCount;
+    private int _routeInterest;
 
     /// <summary>Creates the router of a standalone server.</summary>
     public SubjectRouter()
@@ -73,6 +74,18 @@ public sealed class SubjectRouter
 
     /// <summary>Whether a stream or a mirror of the account takes messages that it imports.</summary>
     internal bool CapturesImports => _captures.HasShadows;
+
+    /// <summary>Whether a route has interest in the account, beside the subjects with <c>$</c> that a server has in each account that it knows.</summary>
+    internal bool HasRouteInterest => Volatile.Read(ref _routeInterest) > 0;
+
+    /// <summary>Counts a peer's subscription that begins or ends, for <see cref="HasRouteInterest"/>.</summary>
+    internal void CountInterest(PeerSubscription subscription, int delta)
+    {
+        if (subscription is { Peer.Kind: ConnectionKind.Route, Subject: not [(byte)'$', ..] })
+        {
+            Interlocked.Add(ref _routeInterest, delta);
+        }
+    }
 
     /// <summary>Replaces <see cref="StreamImports"/>, and subscribes the account's streams to them.</summary>
     internal void Import(StreamImport[] imports) => _captures.Follow(_streamImports = imports);

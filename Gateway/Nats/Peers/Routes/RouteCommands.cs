@@ -67,7 +67,7 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
         {
             // An older server announces a subject once, under the origin of its first subscriber, which is right only for a subject that has no other.
             var known = Route.TakesInterestByOrigin || LoopMarks.IsMark(subject) ? origin : default;
-            Route.Subscriptions.Set(session.Accounts.GetOrAdd(account).Router, subject, queueGroup, weight, known);
+            Route.Subscriptions.Set(session.Accounts.GetForRoute(account).Router, subject, queueGroup, weight, known);
         }
 
         return ProtocolError.None;

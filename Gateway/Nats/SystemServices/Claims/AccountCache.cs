@@ -41,6 +41,7 @@ internal sealed class AccountCache(AccountTable table, TimeProvider time)
 
         bool IsUsed(SignedAccount account) => account.IsConfigured || account.Name == options.SystemAccount
             || table.Find(account.Name) is { ClientCount: > 0 } or { LeafCount: > 0 } or { Router.CapturesImports: true }
+            || table.IsUsedOverRoutes(account.Name)
             || !_uses.TryGetValue(account.Name, out var last) || last.ClientCount != CountClients(account);
     }
 

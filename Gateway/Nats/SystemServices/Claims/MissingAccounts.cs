@@ -3,8 +3,8 @@ using Bayou.Gateway.Accounts;
 namespace Bayou.Gateway.SystemServices.Claims;
 
 /// <summary>
-/// Fetches the accounts that this server needs although no login asks for them: exporters, accounts with streams, and preloaded ones that the URL has not
-/// answered about, which may lack revocations. One caller at a time.
+/// Fetches the accounts that this server needs although no login asks for them: exporters, accounts with streams or with clients that are served over
+/// routes, and preloaded ones that the URL has not answered about, which may lack revocations. One caller at a time.
 /// </summary>
 internal sealed class MissingAccounts(AccountStore store, AccountTable table, AccountFetcher fetcher, TimeProvider time)
 {
@@ -31,6 +31,7 @@ internal sealed class MissingAccounts(AccountStore store, AccountTable table, Ac
                 .Select(static account => account.Name),
             .. table.All.Where(account => account is { Options: null, Router.HasStreams: true } && !_evicted.Contains(account.Name))
                 .Select(static account => account.Name),
+            .. table.All.Where(account => account.Options is null && table.IsUsedOverRoutes(account.Name)).Select(static account => account.Name),
             .. accounts.All.SelectMany(static account => account.Imports).Select(static import => import.Claims.Account)
                 .Where(name => accounts.Find(name) is not { } exporter || exporter.Jwt.CheckTime(now) is not null),
         ];

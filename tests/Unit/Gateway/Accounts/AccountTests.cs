@@ -53,6 +53,23 @@ public sealed class AccountTests : IDisposable
         Assert.Equal(expected, string.Join(' ', served));
     }
 
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 8)]
+    public void UnknownAccountsOfARoute_AreFetchedAFewAtATime_WhereItsClientsAreServed(bool servesRoutes, int expected)
+    {
+        var source = new SilentSource();
+        var accounts = new AccountTable(new SubjectRouter(), TimeProvider.System) { ServesRoutes = servesRoutes, Source = source };
+        accounts.Apply(new GatewayOptions { Accounts = [new AccountOptions { Name = "NORTH" }] });
+        string[] unknown = [.. Enumerable.Range(0, 20).Select(static number => $"A{number}")];
+        foreach (var name in (string[])["$G", "NORTH", "A0", .. unknown])
+        {
+            accounts.GetForRoute(Encoding.ASCII.GetBytes(name));
+        }
+
+        Assert.Equal(unknown.Take(expected), source.Asked);
+    }
+
     [Fact]
     public void OtherServers_AreToldTheAccount_AndGetWhatTheyWantInIt()
     {
@@ -357,6 +374,18 @@ public sealed class AccountTests : IDisposable
         public void OnReadCompleted(IPublisher publisher)
         {
             // Nothing to flush.
+        }
+    }
+
+    private sealed class SilentSource : IAccountSource
+    {
+        public List<string> Asked { get; } = [];
+
+        public bool TryFetch(string account, out Task search)
+        {
+            Asked.Add(account);
+            search = new TaskCompletionSource().Task;
+            return true;
         }
     }
 }

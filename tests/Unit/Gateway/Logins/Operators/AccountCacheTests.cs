@@ -6,6 +6,7 @@ using Bayou.Gateway.Routing;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.SystemServices.Claims;
 using Bayou.TestKit;
+using Bayou.Unit.Gateway.Peers.Routes;
 using Microsoft.Extensions.Time.Testing;
 using NATS.NKeys;
 using Xunit;
@@ -29,7 +30,7 @@ public sealed class AccountCacheTests : IDisposable
 
     public AccountCacheTests()
     {
-        (_table, _accounts) = (new AccountTable(new SubjectRouter(), _time), Load());
+        (_table, _accounts) = (new AccountTable(new SubjectRouter(), _time) { ServesRoutes = true }, Load());
         _cache = new AccountCache(_table, _time);
         _alive = [.. _keys.Select(key => _table.GetOrAdd(key.Public))];
     }
@@ -87,6 +88,20 @@ public sealed class AccountCacheTests : IDisposable
         Find(Hour);
         _time.Advance(2 * Hour);
         Assert.Equal([Name(0)], Find(Hour));
+    }
+
+    [Fact]
+    public void AccountWithClientsOfAStandby_StaysUntilTheRouteEnds()
+    {
+        using var route = new FakeRoute(_table.Global.Router);
+        route.Route.Subscriptions.Set(_alive[2].Router, "_INBOX.a"u8, default, weight: 0);
+        route.Route.Subscriptions.Set(_alive[0].Router, "$SYS.REQ.USER.INFO"u8, default, weight: 0);
+        Find(Hour);
+        _time.Advance(2 * Hour);
+        Assert.Equal([Name(0)], Find(Hour));
+        route.Route.Subscriptions.Clear();
+        _time.Advance(2 * Hour);
+        Assert.Contains(Name(2), Find(Hour));
     }
 
     [Theory]
