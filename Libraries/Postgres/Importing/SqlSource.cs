@@ -26,6 +26,9 @@ internal static partial class SqlSource
         ["application_name"] = "Application Name",
     };
 
+    /// <summary>Settings that nats-streaming-server takes out of the source for its own sockets, in any letter case. Bayou has its own time limits.</summary>
+    private static readonly HashSet<string> Ignored = new(["readTimeout", "writeTimeout"], StringComparer.OrdinalIgnoreCase);
+
     /// <summary>
     /// Converts <c>host=db user=stan dbname=stan</c> or <c>postgres://stan@db/stan</c> to a connection string of Npgsql. A connection string that is Npgsql's
     /// already keeps its meaning.
@@ -64,11 +67,11 @@ internal static partial class SqlSource
         var user = address.UserInfo.Split(':', 2);
         IEnumerable<(string Key, string Value)> pairs =
         [
+            ("password", user.ElementAtOrDefault(1) ?? string.Empty),
             ("host", address.Host),
             ("port", address.Port > 0 ? address.Port.ToString(CultureInfo.InvariantCulture) : string.Empty),
             ("dbname", address.AbsolutePath.TrimStart('/')),
             ("user", user[0]),
-            ("password", user.ElementAtOrDefault(1) ?? string.Empty),
             .. address.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries)
                 .Select(pair => pair.Split('=', 2) is [var key, var value] ? (key, value) : throw new FormatException("A setting has no value.")),
         ];
@@ -86,10 +89,18 @@ internal static partial class SqlSource
                 match => (Key: match.Groups["key"].Value, Value: Escape().Replace(match.Groups["quoted"].Value + match.Groups["plain"].Value, "${character}")))
             .ToList();
         return matches.Sum(match => match.Length) == source.Length
-            && pairs.TrueForAll(pair => Names.ContainsKey(pair.Key) && !(pair.Key == "host" && pair.Value.Contains(';', StringComparison.Ordinal)))
+            && (!source.Contains(';', StringComparison.Ordinal)
+                || pairs.TrueForAll(pair => IsKnown(pair.Key) && !(pair.Key == "host" && pair.Value.Contains(';', StringComparison.Ordinal))))
             ? pairs
             : null;
     }
+
+    private static bool IsKnown(string key) => Names.ContainsKey(key) || Ignored.Contains(key);
+
+    /// <summary>Names an unknown setting, unless it follows the password: it may be the rest of one that has a space and lacks quotes.</summary>
+    private static SourceException Refuse(string key, bool followsPassword) => new(
+        $"The database is given with an unknown setting{(followsPassword ? " after the password" : $", {key}")}. "
+            + $"Known settings: {string.Join(", ", Names.Keys)}.");
 
     private static string FromPairs(IEnumerable<(string Key, string Value)> pairs, SslMode unlessSaid)
     {
@@ -102,9 +113,11 @@ internal static partial class SqlSource
             settings.SslMode = ModeOf(mode);
         }
 
-        foreach (var (key, value) in pairs)
+        var followsPassword = false;
+        foreach (var (key, value) in pairs.Where(static pair => !Ignored.Contains(pair.Key)))
         {
-            var name = Names.GetValueOrDefault(key) ?? throw new FormatException("A setting is not known.");
+            var name = Names.GetValueOrDefault(key) ?? throw Refuse(key, followsPassword);
+            followsPassword = key == "password";
             if (value.Length > 0)
             {
                 settings[name] = key == "sslmode" ? ModeOf(value) : value;

@@ -13,6 +13,8 @@ public sealed class SqlSourceTests
     [InlineData("host = db port = '5433' user=stan password='it\\'s' dbname=old sslmode=verify-full")]
     [InlineData("postgres://stan:it%27s@db:5433/old?sslmode=verify-full")]
     [InlineData("postgresql://stan:it%27s@db:5433/old?sslmode=verify-full")]
+    [InlineData("host=db port=5433 user=stan password=it's dbname=old sslmode=verify-full readTimeout=5s WRITETIMEOUT=5s")]
+    [InlineData("postgres://stan:it%27s@db:5433/old?sslmode=verify-full&readtimeout=5s&writeTimeout=5s")]
     [InlineData("Host=db;Port=5433;Username=stan;Password=it's;Database=old;SSL Mode=VerifyFull")]
     public void Source_IsUnderstoodInEveryWayThatItIsWritten(string source)
     {
@@ -76,7 +78,14 @@ public sealed class SqlSourceTests
     }
 
     [Theory]
+    [InlineData("host=db search_path=stan")]
+    [InlineData("postgres://stan:word@db/old?search_path=stan")]
+    public void UnknownSetting_IsNamed(string source) =>
+        Assert.Contains("search_path", Assert.Throws<SourceException>(() => SqlSource.ToConnectionString(source)).Message, StringComparison.Ordinal);
+
+    [Theory]
     [InlineData("secret")]
+    [InlineData("password=my secret=1")]
     [InlineData("password='secret")]
     [InlineData("password='a' b secret=1")]
     [InlineData("host=db word=secret")]
