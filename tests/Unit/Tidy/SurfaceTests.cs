@@ -26,8 +26,8 @@ public sealed class SurfaceTests
         "BatchLimits", "ClientGate", "ClusterOptions", "ConsumerPolicy", "CurrentSettings", "GatewayOptions", "JetStreamLimits", "JetStreamOptions", "Moment",
         "DashboardViewer", "MqttOptions", "ServerIdentity",
 
-        // Other clusters.
-        "ClusterCalls", "ClusterPeer", "ClusterState", "ClusterTerms", "IAddressedReceiver", "SuperClusterMesh",
+        // Other servers and clusters.
+        "ClusterCalls", "ClusterPeer", "ClusterState", "ClusterTerms", "IAddressedReceiver", "RouteMesh", "SuperClusterMesh",
 
         // Store and forward.
         "ForwardOptions", "HubConnection", "HubConnections", "HubObstacle", "LeafOptions", "LeafRemote", "UplinkOptions",
