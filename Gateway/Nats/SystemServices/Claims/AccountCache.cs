@@ -43,6 +43,7 @@ internal sealed class AccountCache(AccountTable table, TimeProvider time)
         bool IsUsed(SignedAccount account) => accounts.IsPreloaded(account.Name) || account.Name == options.SystemAccount
             || account.Claims.Authorization.AuthUsers.Count > 0
             || table.Find(account.Name) is { ClientCount: > 0 } or { LeafCount: > 0 } or { Router.HasStreams: true }
+            || table.IsUsedOverRoutes(account.Name)
             || !_uses.TryGetValue(account.Name, out var last) || last.ClientCount != CountClients(account);
     }
 
