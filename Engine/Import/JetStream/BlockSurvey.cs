@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
@@ -22,8 +23,13 @@ internal sealed class BlockSurvey
     private readonly bool _hasRollups;
     private readonly bool _isMirror;
     private readonly Dictionary<string, long> _perSubject = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _rolledUp = new(StringComparer.Ordinal);
-    private bool _isAllRolledUp;
+    private readonly Dictionary<string, Rollup> _rolledUp = new(StringComparer.Ordinal);
+
+    /// <summary>By subject: the newest deleted message and those before it that are kept. They were all in the stream at one moment.</summary>
+    private readonly Dictionary<string, long> _heldTogether = new(StringComparer.Ordinal);
+    private readonly List<(ulong Sequence, long Length)> _returned = [];
+    private char[] _text = [];
+    private Rollup _allRolledUp;
     private ulong _cutBatchAt;
     private byte[]? _cutBatch;
     private ulong _previous = ulong.MaxValue;
@@ -43,10 +49,20 @@ internal sealed class BlockSurvey
         changes?.Deleted.ForEach(deleted.Add);
     }
 
+    /// <summary>What is known of the newer rollups that cover a message.</summary>
+    private enum Rollup
+    {
+        None,
+
+        /// <summary>It has had an effect only if the message before it is deleted.</summary>
+        Unproven,
+        Proven,
+    }
+
     /// <summary>Takes each message that goes over a limit at which <c>discard: new</c> refuses the newer message instead.</summary>
     public Action<BlockRecord>? PushedOut { get; init; }
 
-    /// <summary>Takes each message that the stream has.</summary>
+    /// <summary>Takes each message that the stream has, and those that <see cref="End"/> keeps if there is room.</summary>
     public Action<BlockRecord>? Kept { get; init; }
 
     /// <summary>Takes the sequence of each record that is no tombstone, whether or not its message is gone.</summary>
@@ -61,6 +77,9 @@ internal sealed class BlockSurvey
     /// <summary>The last sequence in the files. Later messages are of a Raft log, and nats-server may not have acted on them yet.</summary>
     public required ulong StoredTo { get; init; }
 
+    /// <summary>The last sequence in the index, which shows all that earlier messages have removed.</summary>
+    public required ulong IndexedTo { get; init; }
+
     /// <summary>Whether the files are of nats-server 2.9. It notes all deletions beside its blocks, and its rollups may have left older messages.</summary>
     public bool HasBlockIndexes { get; init; }
 
@@ -74,6 +93,8 @@ internal sealed class BlockSurvey
     /// does remove them at its start. That is not followed, since the messages that a kill has brought back would push out those that are wanted.
     /// </summary>
     private bool DropsOldest => !_discardsNew || (_loggedTo > StoredTo && !_isMirror);
+
+    private bool HasTotalLimit => DropsOldest && (_maxMessages > 0 || _maxBytes > 0);
 
     /// <param name="block">The block before the one that was taken last.</param>
     /// <param name="first">Its records before this sequence are deleted.</param>
@@ -104,25 +125,93 @@ internal sealed class BlockSurvey
             if (_deleted.Contains(record.Sequence))
             {
                 // A rollup holds even if its own message is gone.
-                _ = IsRolledUp(record);
-
-                // So does the replacement of a subject's only message. But one in the files may have come and gone under a higher limit.
-                if (_maxPerSubject == 1 && record.Sequence > StoredTo)
-                {
-                    CountSubject(record.Subject);
-                }
+                _ = IsRolledUp(record, isDeleted: true);
+                NoteDeleted(record);
             }
-            else if (IsOfCutBatch(record) || IsRolledUp(record) || IsPurged(record) || IsOverLimit(record) || IsRemoved?.Invoke(record.Sequence) == true)
+            else if (IsOfCutBatch(record) || IsRolledUp(record, isDeleted: false) || IsPurged(record) || IsOverSubjectLimit(record))
             {
                 _deleted.Add(record.Sequence);
             }
             else
             {
-                (Count, Bytes) = (Count + 1, Bytes + record.Length);
-                Kept?.Invoke(record);
+                Keep(record);
             }
         }
     }
+
+    /// <summary>Ends the survey. Messages that may have come back get the room that all others have left, so that they push out none.</summary>
+    public void End()
+    {
+        foreach (var (sequence, length) in _returned)
+        {
+            if (HasRoomFor(length))
+            {
+                (Count, Bytes) = (Count + 1, Bytes + length);
+            }
+            else
+            {
+                _deleted.Add(sequence);
+            }
+        }
+    }
+
+    /// <summary>Subjects need not be UTF-8, so each byte stands for one character.</summary>
+    private ref T EntryOf<T>(Dictionary<string, T> entries, scoped ReadOnlySpan<byte> subject, bool adds)
+        where T : struct
+    {
+        _text = _text.Length < subject.Length ? new char[2 * subject.Length] : _text;
+        ReadOnlySpan<char> text = _text.AsSpan(0, Encoding.Latin1.GetChars(subject, _text));
+        var lookup = entries.GetAlternateLookup<ReadOnlySpan<char>>();
+        return ref adds ? ref CollectionsMarshal.GetValueRefOrAddDefault(lookup, text, out _) : ref CollectionsMarshal.GetValueRefOrNullRef(lookup, text);
+    }
+
+    /// <summary>A deleted message has still replaced older ones of its subject. But one in the files may have come and gone under a higher limit.</summary>
+    private void NoteDeleted(in BlockRecord record)
+    {
+        if (_maxPerSubject == 1 && record.Sequence > StoredTo)
+        {
+            EntryOf(_perSubject, record.Subject, adds: true)++;
+        }
+        else if (_maxPerSubject > 0 && HasTotalLimit && !_isFull && record.Sequence > IndexedTo)
+        {
+            ref var held = ref EntryOf(_heldTogether, record.Subject, adds: true);
+            held = Math.Max(held, 1);
+        }
+    }
+
+    private void Keep(in BlockRecord record)
+    {
+        var mayHaveReturned = !_isFull && _heldTogether.Count > 0 && IsReplacedByDeleted(record);
+        _isFull = _isFull || (!mayHaveReturned && HasTotalLimit && !HasRoomFor(record.Length));
+        if (_isFull)
+        {
+            PushedOut?.Invoke(record);
+        }
+
+        if (_isFull || IsRemoved?.Invoke(record.Sequence) == true)
+        {
+            _deleted.Add(record.Sequence);
+            return;
+        }
+
+        Kept?.Invoke(record);
+        if (mayHaveReturned)
+        {
+            _returned.Add((record.Sequence, record.Length));
+        }
+        else
+        {
+            (Count, Bytes) = (Count + 1, Bytes + record.Length);
+        }
+    }
+
+    private bool IsReplacedByDeleted(in BlockRecord record)
+    {
+        ref var held = ref EntryOf(_heldTogether, record.Subject, adds: false);
+        return !Unsafe.IsNullRef(ref held) && held++ >= _maxPerSubject;
+    }
+
+    private bool HasRoomFor(long length) => (_maxMessages <= 0 || Count < _maxMessages) && (_maxBytes <= 0 || Bytes + length <= _maxBytes);
 
     /// <summary>Whether a message belongs to an atomic batch at the end of the stream that lacks its last message. No publisher has an ack for it.</summary>
     private bool IsOfCutBatch(in BlockRecord record)
@@ -141,27 +230,47 @@ internal sealed class BlockSurvey
     /// <summary>
     /// Whether a newer rollup covers a message, and notes the message's own. nats-server writes no tombstone for one that a limit had dropped before.
     /// </summary>
-    private bool IsRolledUp(in BlockRecord record)
+    private bool IsRolledUp(in BlockRecord record, bool isDeleted)
     {
-        if (!_hasRollups || HasBlockIndexes || _isAllRolledUp)
+        if (!_hasRollups || HasBlockIndexes)
         {
-            return _isAllRolledUp;
+            return false;
         }
 
-        var text = record.Subject.Length <= 256 ? stackalloc char[record.Subject.Length] : new char[record.Subject.Length];
-        Encoding.Latin1.GetChars(record.Subject, text);
-        var subjects = _rolledUp.GetAlternateLookup<ReadOnlySpan<char>>();
+        // The message that a rollup has replaced as its subject's only one has no tombstone, and so proves nothing.
+        if (_allRolledUp == Rollup.Unproven && (isDeleted || _maxPerSubject != 1 || EntryOf(_perSubject, record.Subject, adds: true) == 0))
+        {
+            _allRolledUp = isDeleted ? Rollup.Proven : Rollup.None;
+        }
+
+        if (_allRolledUp == Rollup.Proven)
+        {
+            return true;
+        }
+
         var rollup = HeaderLines.Find(record.Headers, "Nats-Rollup"u8);
-
-        // A published rollup is refused while rollups are off, but a copied one is stored without effect. Only its tombstones show whether it had one.
-        if (!rollup.IsEmpty && record.Sequence <= StoredTo && (_isMirror || !HeaderLines.Find(record.Headers, "Nats-Stream-Source"u8).IsEmpty))
+        var own = rollup.IsEmpty ? Rollup.None : Judge(record);
+        var isOfSubject = own != Rollup.None && Ascii.EqualsIgnoreCase(rollup, "sub"u8);
+        _allRolledUp = own > _allRolledUp && Ascii.EqualsIgnoreCase(rollup, "all"u8) ? own : _allRolledUp;
+        ref var newer = ref EntryOf(_rolledUp, record.Subject, adds: isOfSubject);
+        if (Unsafe.IsNullRef(ref newer))
         {
-            rollup = [];
+            return false;
         }
 
-        _isAllRolledUp = Ascii.EqualsIgnoreCase(rollup, "all"u8);
-        return Ascii.EqualsIgnoreCase(rollup, "sub"u8) ? !subjects.Add(text) : subjects.Contains(text);
+        var isCovered = newer == Rollup.Proven || (newer == Rollup.Unproven && isDeleted);
+        newer = isCovered || (isOfSubject && _maxPerSubject == 1) ? Rollup.Proven : isOfSubject ? own : Rollup.None;
+        return isCovered;
     }
+
+    /// <summary>
+    /// A published rollup is refused while rollups are off, but a copied one is stored without effect, and a promoted mirror looks like any other stream.
+    /// So one in the files counts only by its tombstones, and beyond those only if a limit may have dropped messages that the index still has.
+    /// </summary>
+    private Rollup Judge(in BlockRecord record) => record.Sequence > StoredTo ? Rollup.Proven
+        : _isMirror || !HeaderLines.Find(record.Headers, "Nats-Stream-Source"u8).IsEmpty ? Rollup.None
+        : record.Sequence >= IndexedTo && (_maxPerSubject > 0 || _maxMessages > 0 || _maxBytes > 0) ? Rollup.Unproven
+        : Rollup.None;
 
     /// <summary>Asks the purges in the order of the log, since one does not count among those that it keeps what an earlier one has removed.</summary>
     private bool IsPurged(in BlockRecord record)
@@ -175,33 +284,15 @@ internal sealed class BlockSurvey
         return isPurged;
     }
 
-    private bool IsOverLimit(in BlockRecord record)
+    private bool IsOverSubjectLimit(in BlockRecord record)
     {
-        if (!_isFull && _maxPerSubject > 0 && CountSubject(record.Subject) > _maxPerSubject)
-        {
-            if (_refusesPerSubject)
-            {
-                PushedOut?.Invoke(record);
-            }
-
-            return true;
-        }
-
-        _isFull = _isFull || (DropsOldest && ((_maxMessages > 0 && Count >= _maxMessages) || (_maxBytes > 0 && Bytes + record.Length > _maxBytes)));
-        if (_isFull)
+        var isOver = !_isFull && _maxPerSubject > 0 && ++EntryOf(_perSubject, record.Subject, adds: true) > _maxPerSubject;
+        if (isOver && _refusesPerSubject)
         {
             PushedOut?.Invoke(record);
         }
 
-        return _isFull;
-    }
-
-    /// <summary>Subjects need not be UTF-8, so each byte stands for one character.</summary>
-    private long CountSubject(ReadOnlySpan<byte> subject)
-    {
-        var text = subject.Length <= 256 ? stackalloc char[subject.Length] : new char[subject.Length];
-        Encoding.Latin1.GetChars(subject, text);
-        return ++CollectionsMarshal.GetValueRefOrAddDefault(_perSubject.GetAlternateLookup<ReadOnlySpan<char>>(), text, out _);
+        return isOver;
     }
 }
 

@@ -208,6 +208,7 @@ public sealed class StreamMessages
         var survey = new BlockSurvey(config, _index.Deleted, changes, cutBatchAt)
         {
             StoredTo = LastSequence,
+            IndexedTo = _index.LastSequence,
             HasBlockIndexes = _hasBlockIndexes,
             IsRemoved = isRemoved,
         };
@@ -222,6 +223,7 @@ public sealed class StreamMessages
             survey.Take(block, FirstOf(file));
         }
 
+        survey.End();
         (Count, Bytes) = (survey.Count, survey.Bytes);
     }
 
@@ -238,6 +240,7 @@ public sealed class StreamMessages
             PushedOut = record => isPushedOut = isPushedOut || matters(record),
             UpTo = upTo,
             StoredTo = LastSequence,
+            IndexedTo = _index.LastSequence,
         });
         return isPushedOut;
     }
@@ -264,6 +267,7 @@ public sealed class StreamMessages
             },
             IsRemoved = isRemoved,
             StoredTo = LastSequence,
+            IndexedTo = _index.LastSequence,
             HasBlockIndexes = _hasBlockIndexes,
         });
         return (weight, sequence => !kept.Contains(sequence) && (sequence < _index.FirstSequence || deleted.Contains(sequence) || seen.Contains(sequence)));

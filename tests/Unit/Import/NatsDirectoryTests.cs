@@ -45,6 +45,37 @@ public sealed class NatsDirectoryTests
         new NatsFiles().WithStream(""","allow_rollup_hdrs":true""" + settings)
             .With("msgs/1.blk", [.. BlockOf(1, 1, 2), .. Stored(1, 3, header: $"Nats-Rollup: all{source}"), .. Stored(1, 2 | Tombstone)]).ReadSequences());
 
+    /// <summary>A mirror that was promoted since looks like any other stream.</summary>
+    [Theory]
+    [InlineData("sub", "")]
+    [InlineData("all", "")]
+    [InlineData("sub", ""","max_msgs_per_subject":9""")]
+    [InlineData("all", ""","max_msgs":9""")]
+    public void WithoutIndex_RollupThatLeftNoTombstone_RemovesNothing(string rollup, string limit) => Assert.Equal(
+        [1, 2, 3],
+        new NatsFiles().WithStream(""","allow_rollup_hdrs":true""" + limit)
+            .With("msgs/1.blk", [.. BlockOf(1, 1, 2), .. Stored(1, 3, header: $"Nats-Rollup: {rollup}")]).ReadSequences());
+
+    /// <summary>The limit has dropped message 2 before the rollup could write a tombstone for it.</summary>
+    [Fact]
+    public void WithoutIndex_DeletedRollupOfASubjectsOnlyMessage_StillHolds() => Assert.Equal(
+        [1],
+        new NatsFiles().WithStream(""","allow_rollup_hdrs":true,"max_msgs_per_subject":1""")
+            .With("msgs/1.blk", [.. Stored(1, 1, "b"), .. Stored(1, 2), .. Stored(1, 3, header: "Nats-Rollup: sub"), .. Stored(1, 3 | Tombstone)])
+            .ReadSequences());
+
+    /// <summary>Message 4 has replaced older ones, unless the limit was higher then, and was deleted. Each message has 34 bytes.</summary>
+    [Theory]
+    [InlineData(1, ""","max_msgs":3""", 1, 5, 6)]
+    [InlineData(1, ""","max_bytes":102""", 1, 5, 6)]
+    [InlineData(1, ""","max_msgs":4""", 1, 3, 5, 6)]
+    [InlineData(2, ""","max_msgs":4""", 1, 3, 5, 6)]
+    [InlineData(3, ""","max_msgs":4""", 2, 3, 5, 6)]
+    public void ReplacedMessageThatComesBack_TakesOnlyRoomThatIsLeft(int perSubject, string limit, params int[] left) => Assert.Equal(
+        left.Select(static sequence => (ulong)sequence),
+        new NatsFiles().WithStream($""","max_msgs_per_subject":{perSubject}{limit}""")
+            .With("msgs/1.blk", [.. Stored(1, 1, "k"), .. BlockOf(1, 2, 3, 4, 4 | Tombstone), .. Stored(1, 5, "y"), .. Stored(1, 6, "z")]).ReadSequences());
+
     /// <summary>Such a stream is over its limit once that is lowered, or once a kill has brought removed messages back.</summary>
     [Theory]
     [InlineData(""","max_msgs":1""")]
