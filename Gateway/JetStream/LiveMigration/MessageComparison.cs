@@ -16,8 +16,8 @@ internal sealed class MessageComparison(MessageReader original, MessageReader co
 
     public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>So many of the messages that only one side has are looked for again: the newest, since old ones expire first.</summary>
-    private const int MaxDoubts = 100;
+    /// <summary>Messages that only one side has are looked for again, in runs of at most so many sequences, which need no consumer.</summary>
+    private const ulong MaxRun = 1000;
 
     /// <summary>The API of Bayou shows times in these steps.</summary>
     private const long TickNanoseconds = 100;
@@ -30,12 +30,12 @@ internal sealed class MessageComparison(MessageReader original, MessageReader co
     /// <summary>Describes a difference behind one sequence, up to another; null if there is none.</summary>
     public async Task<string?> FindDifferenceAsync(ulong after, ulong last, CancellationToken end)
     {
-        var doubts = new Queue<(ulong Sequence, bool IsOfCopy)>();
+        var doubts = new List<(ulong First, ulong Last, bool IsOfCopy)>();
         await using (var ofOriginal = original(after, last).GetAsyncEnumerator(end))
         await using (var ofCopy = copy(after, last).GetAsyncEnumerator(end))
         {
             var (one, other) = (await NextAsync(ofOriginal), await NextAsync(ofCopy));
-            while (one is not null || other is not null)
+            for (var before = 0; one is not null || other is not null;)
             {
                 var order = (one?.Sequence ?? ulong.MaxValue).CompareTo(other?.Sequence ?? ulong.MaxValue);
                 if (order == 0 && !AreSame(one!, other!))
@@ -43,24 +43,25 @@ internal sealed class MessageComparison(MessageReader original, MessageReader co
                     return $"message {one!.Sequence} is another one in the copy";
                 }
 
-                if (order != 0)
+                var sequence = (order < 0 ? one : other)!.Sequence;
+                if (order != 0 && order == before && sequence - doubts[^1].First < MaxRun)
                 {
-                    doubts.Enqueue(order < 0 ? (one!.Sequence, false) : (other!.Sequence, true));
+                    doubts[^1] = doubts[^1] with { Last = sequence };
+                }
+                else if (order != 0)
+                {
+                    doubts.Add((sequence, sequence, order > 0));
                 }
 
-                if (doubts.Count > MaxDoubts)
-                {
-                    doubts.Dequeue();
-                }
-
+                before = order;
                 (one, other) = (order <= 0 ? await NextAsync(ofOriginal) : one, order >= 0 ? await NextAsync(ofCopy) : other);
             }
         }
 
         var pauses = 0;
-        foreach (var (sequence, isOfCopy) in doubts)
+        foreach (var (first, final, isOfCopy) in doubts)
         {
-            while (await (isOfCopy ? copy : original)(sequence - 1, sequence).AnyAsync(end))
+            while (await (isOfCopy ? copy : original)(first - 1, final).FirstOrDefaultAsync(end) is { Sequence: var sequence })
             {
                 if (pauses++ == MaxPauses)
                 {
@@ -76,11 +77,14 @@ internal sealed class MessageComparison(MessageReader original, MessageReader co
         static async ValueTask<StoredMessage?> NextAsync(IAsyncEnumerator<StoredMessage> messages) => await messages.MoveNextAsync() ? messages.Current : null;
     }
 
-    /// <summary>A copy may have a later time, since the times in a stream of Bayou never fall. JSON cannot show a subject that is not UTF-8.</summary>
+    /// <summary>A copy may have a later time, since the times in a stream of Bayou never fall.</summary>
     private static bool AreSame(StoredMessage one, StoredMessage copied) => one.Timestamp - copied.Timestamp <= TickNanoseconds
-        && (one.Subject == copied.Subject || one.Subject.Contains('\uFFFD', StringComparison.Ordinal))
+        && (one.Subject == copied.Subject || PartsOf(one.Subject).SequenceEqual(PartsOf(copied.Subject), StringComparer.Ordinal))
         && one.Payload.AsSpan().SequenceEqual(copied.Payload)
         && (one.Headers.AsSpan().SequenceEqual(copied.Headers) || LinesOf(one).SequenceEqual(LinesOf(copied), StringComparer.Ordinal));
+
+    /// <summary>Servers and clients show bytes that are not UTF-8 by different numbers of replacement characters.</summary>
+    private static string[] PartsOf(string subject) => $" {subject} ".Split('\uFFFD', StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>Encryption may change the order of headers, and Bayou believes no other server's word on who has sent a message.</summary>
     private static IEnumerable<string> LinesOf(StoredMessage message) => Encoding.Latin1.GetString(HeaderBlock.LinesOf(SenderHeader.Remove(message.Headers)))

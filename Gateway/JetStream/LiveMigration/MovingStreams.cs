@@ -154,8 +154,9 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         var (config, problem) = await SettleAsync(handover.Config ?? Encoding.UTF8.GetString(ApiJson.Write(SettingsCodec.ConfigOf(copy))));
         if (problem is not null || dryRun)
         {
-            // The size is only part of the check, so that force can open a copy whose old server is gone.
-            return problem ?? await FindOverflowAsync(copy, config, handover.Bytes);
+            // The content is only part of the check, so that force can open a copy whose old server is gone.
+            return problem ?? await CopyLosses.FindAsync(
+                question => LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).InspectAsync(question)), config, handover.Bytes);
         }
 
         try
@@ -208,14 +209,6 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             ? (await streams.FinishAsync(await loader.ChangeAsync(changed)))?.Description
             : NoCopy;
     }
-
-    /// <summary>A copy has no limits until it opens, and its messages can count more than on the old server: under a key, or in memory.</summary>
-    private async Task<string?> FindOverflowAsync(StreamSettings copy, StreamConfig config, long oldBytes) =>
-        config.MaxBytes > 0 && await LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).InspectAsync(new StreamQuestion())) is { } held
-            && held.Bytes > (ulong)Math.Max(config.MaxBytes, config.Discard == DiscardPolicy.New ? oldBytes : 0)
-            ? $"its messages take {held.Bytes} bytes here, so it would {(config.Discard == DiscardPolicy.New ? "take no publishes" : "drop the oldest")}: "
-                + $"raise its max_bytes on the other server to {held.Bytes} or more"
-            : null;
 
     private async Task<string?> OpenAsync(StreamLoader loader, StreamSettings copy, StreamConfig config, StreamHandover handover)
     {

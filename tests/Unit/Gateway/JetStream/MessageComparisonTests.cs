@@ -40,6 +40,23 @@ public sealed class MessageComparisonTests
     }
 
     [Fact]
+    public async Task MessageOfOneSideAlone_IsFound_BeforeManyThatExpire()
+    {
+        _copy.RemoveAll(static message => message.Sequence != 2);
+        Assert.Equal("message 1 cannot be read from the copy", await CompareAsync(() => _original.RemoveAll(static message => message.Sequence > 2)));
+    }
+
+    [Theory]
+    [InlineData("a\uFFFDb", true)]
+    [InlineData("a\uFFFDc", false)]
+    [InlineData("ab", false)]
+    public async Task SubjectThatIsNotUtf8_MayDifferOnlyInTheNumberOfReplacements(string copied, bool isSame)
+    {
+        (_original[0], _copy[0]) = (_original[0] with { Subject = "a\uFFFD\uFFFDb" }, _copy[0] with { Subject = copied });
+        Assert.Equal(isSame, await CompareAsync(static () => { }) is null);
+    }
+
+    [Fact]
     public async Task MessagesThatExpireLaterOnOneSide_AreNoDifference()
     {
         _original.RemoveAll(IsOld);
