@@ -61,7 +61,7 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     private bool TrimsByAge => Limits.MaxAge > TimeSpan.Zero && Stream is not { Settings.AllowsTtl: true };
 
     /// <summary>Messages that the channel will have once everything proposed is applied.</summary>
-    private ulong Count => _nextSequence - _firstSequence - _lost.Count - _removed.Count;
+    public ulong Count => _nextSequence - _firstSequence - _lost.Count - _removed.Count;
 
     /// <summary>Bytes that the channel will have once everything proposed is applied.</summary>
     public ulong Bytes => _bytes;

@@ -50,7 +50,22 @@ internal sealed class MirrorFeed(ChannelReplica channel, StreamSettings stream, 
             throw new InvalidDataException(Obstacle);
         }
 
-        await _copy.AppendAsync(messages);
+        // Copied batches are not judged, since they have their sequences already. Nothing else adds messages, so the room cannot shrink meanwhile.
+        var hasLimit = Stream.DiscardsNew && (Stream.MaxMessages > 0 || Stream.MaxBytes > 0 || Stream.DiscardsNewPerSubject);
+        for (var stored = 0; stored < messages.Length;)
+        {
+            var fitting = !hasLimit ? messages.Length
+                : await Channel.QueryStreamAsync(tail => tail.CountFitting(messages.AsSpan(stored), Channel.Tail!.Count, Channel.Tail.Bytes));
+            if (fitting == 0)
+            {
+                var refused = Enumerable.Range(stored, messages.Length - stored);
+                return [.. refused.Select(static place => new PublishVerdict(place, PublishRefusal.TooManyMessages))];
+            }
+
+            await _copy.AppendAsync(messages[stored..(stored + fitting)]);
+            stored += fitting;
+        }
+
         return [];
     }
 

@@ -18,6 +18,37 @@ internal sealed partial class StreamTail
     /// <summary>The size of the oldest message with the subject of a record; 0 if there is none.</summary>
     public uint FindOldestBytes(in Record record) => _subjects.TryFindOldest(SubjectOf(record), out _, out var bytes) ? bytes : 0;
 
+    /// <summary>
+    /// How many of the next messages a mirror that discards new ones can take in one go; 0 only if the first one has no room. <c>count</c> and <c>size</c>
+    /// are the stream's totals.
+    /// </summary>
+    public int CountFitting(ReadOnlySpan<StoredMessage> messages, ulong count, ulong size)
+    {
+        var (taken, written) = (0, new SubjectIndex());
+        for (; taken < messages.Length; taken++)
+        {
+            var (subject, headers) = (messages[taken].EncodeSubject(), messages[taken].Headers);
+            var bytes = Accounting.SizeOf(NewRecord.Of(subject, replyTo: [], messageId: [], headers, messages[taken].Payload, messages[taken].IsEncrypted));
+
+            // What a second message of a subject replaces is not known yet, so it counts as replacing nothing.
+            var isRepeated = written.CountOf(subject) > 0;
+            var fits = !isRepeated ? JudgeRoom(subject, headers, count, size, bytes, taken) is null
+                : !Settings.DiscardsNewPerSubject && (Settings.MaxMessages <= 0 || count < (ulong)Settings.MaxMessages)
+                    && (Settings.MaxBytes <= 0 || size + bytes <= (ulong)Settings.MaxBytes);
+            if (!fits)
+            {
+                break;
+            }
+
+            var replaced = 0u;
+            var replaces = !isRepeated && IsFull(subject) && IsWanted(subject) && _subjects.TryFindOldest(subject, out _, out replaced);
+            (count, size) = (replaces ? count : count + 1, size + bytes - replaced);
+            written.Add(subject, messages[taken].Sequence, bytes);
+        }
+
+        return taken;
+    }
+
     /// <summary>Whether a batch is stored whole or not at all. A gateway sends the messages of a client's atomic batch together, and without others.</summary>
     private static bool IsAtomic(in RecordBatch batch)
     {
@@ -70,7 +101,7 @@ internal sealed partial class StreamTail
             : headers.Features.HasFlag(PublishFeatures.Scheduler) && written.CountOf(EndedBy(record.Headers)) > 0 ? new(0, PublishRefusal.NoSchedule)
             : headers.Rollup == Rollup.All ? new(0, PublishRefusal.RollupInBatch, Detail: "all")
             : headers.Rollup == Rollup.Subject && earlier > 0 ? new(0, PublishRefusal.RollupInBatch, Detail: "sub")
-            : Settings.DiscardsNewPerSubject && earlier + _subjects.CountOf(subject) >= Settings.MaxMessagesPerSubject && !IsRollup(record)
+            : Settings.DiscardsNewPerSubject && earlier + _subjects.CountOf(subject) >= Settings.MaxMessagesPerSubject && !IsRollup(record.Headers)
                 ? new(0, PublishRefusal.TooManyOfSubject)
             : null;
     }
@@ -203,9 +234,11 @@ internal sealed partial class StreamTail
     private static bool IsLetterOfChannel(in Record record) => record.Headers.IsEmpty && ReservedHeaders.IsDeadLetter(record.ReplyTo);
 
     /// <summary>Judges whether a message fits the limits. A message that replaces one of its subject needs no room, unless it is larger.</summary>
-    private PublishVerdict? JudgeRoom(in Record record, ulong count, ulong size, uint bytes, int place)
+    private PublishVerdict? JudgeRoom(in Record record, ulong count, ulong size, uint bytes, int place) =>
+        JudgeRoom(SubjectOf(record), record.Headers, count, size, bytes, place);
+
+    private PublishVerdict? JudgeRoom(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ulong count, ulong size, uint bytes, int place)
     {
-        var subject = SubjectOf(record);
         if (!IsWanted(subject))
         {
             return null;
@@ -213,7 +246,7 @@ internal sealed partial class StreamTail
 
         var replaced = 0u;
         var isSubjectFull = IsFull(subject) && _subjects.TryFindOldest(subject, out _, out replaced);
-        return isSubjectFull && Settings.DiscardsNewPerSubject && !IsRollup(record) ? new(place, PublishRefusal.TooManyOfSubject)
+        return isSubjectFull && Settings.DiscardsNewPerSubject && !IsRollup(headers) ? new(place, PublishRefusal.TooManyOfSubject)
             : !isSubjectFull && Settings.MaxMessages > 0 && count >= (ulong)Settings.MaxMessages ? new(place, PublishRefusal.TooManyMessages)
             : Settings.MaxBytes > 0 && size + bytes > (ulong)Settings.MaxBytes && bytes > replaced ? new(place, PublishRefusal.TooManyBytes)
             : null;
@@ -222,7 +255,7 @@ internal sealed partial class StreamTail
     /// <summary>A stream of interest gives a message that no reader wants a sequence, but no room.</summary>
     private bool IsWanted(ReadOnlySpan<byte> subject) => Settings.Retention != StreamRetention.Interest || Interest?.IsWanted(subject) != false;
 
-    private bool IsRollup(in Record record) => Settings.AllowsRollup && PublishHeaders.Read(record.Headers).Rollup is Rollup.Subject or Rollup.All;
+    private bool IsRollup(ReadOnlySpan<byte> headers) => Settings.AllowsRollup && PublishHeaders.Read(headers).Rollup is Rollup.Subject or Rollup.All;
 
     /// <summary>A refusal that may pass, so that a source waits and a client can try again.</summary>
     private static PublishVerdict Unreadable(int place) => new(place, PublishRefusal.Other, Detail: "the message that it depends on cannot be read now");
