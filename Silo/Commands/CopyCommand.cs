@@ -152,7 +152,16 @@ internal sealed class CopyCommand(MessagingConsole console)
         var wasInMemory = (string?)config["storage"] == "memory";
         config["storage"] = "file";
         backup.Position = 0;
-        await servers.Target.RestoreAsync(name, config, saved["state"]!, backup, cancellation);
+        var (consumers, most) = ((long?)saved["state"]!["consumer_count"] ?? 0, (long?)config["max_consumers"] ?? 0);
+        try
+        {
+            await servers.Target.RestoreAsync(name, config, saved["state"]!, backup, cancellation);
+        }
+        catch (IOException exception) when (most > 0 && consumers > most)
+        {
+            // A stream keeps its consumers when that limit is lowered, but a restore creates them anew.
+            throw new IOException($"{exception.Message}. It has {consumers} consumers: raise its max_consumers to {consumers} first", exception);
+        }
 
         // The limits and origins of the new stream act at once, so the counts may differ.
         var restored = await servers.Target.AskAsync($"STREAM.INFO.{name}", body: null, cancellation);

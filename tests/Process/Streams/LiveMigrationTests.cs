@@ -140,6 +140,62 @@ public sealed class LiveMigrationTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Finish_is_refused_while_a_subject_is_not_UTF8()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await FillAsync(there, "S", "\"max_msgs_per_subject\":1,", 1, 1);
+        await there.PublishAsync("S.caf\u00e9", "2");
+        await there.PublishAsync("S.caf\u00e8", "3");
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "S");
+
+        Assert.Contains("seems not to be UTF-8", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
+        await there.Connection.AskJetStreamAsync("STREAM.MSG.DELETE.S", """{"seq":2}""");
+        await there.Connection.AskJetStreamAsync("STREAM.MSG.DELETE.S", """{"seq":3}""");
+        await ExpectEqualAsync(there, here, "S");
+        Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
+    }
+
+    /// <summary>The limits count bytes as nats-server does: 34 for each of these messages.</summary>
+    [Fact]
+    public async Task Mirror_that_discards_new_messages_waits_for_room()
+    {
+        const string Mirror = "\"discard\":\"new\",\"mirror\":{\"name\":\"S\"},";
+        var here = await _servers.ConnectAsync(await _servers.StartAsync(BayouServer, ""));
+        await FillAsync(here, "S", "", 1, 5);
+        await here.PutCopyAsync("COUNT", Mirror + "\"max_msgs\":2,");
+        await here.PutCopyAsync("BYTES", Mirror + "\"max_bytes\":110,");
+        await here.PutCopyAsync("LAST", Mirror + "\"max_msgs\":2,\"max_msgs_per_subject\":2,");
+        await here.ExpectAsync("LAST", "4 5");
+        foreach (var (stream, held) in ((string, string)[])[("COUNT", "1 2"), ("BYTES", "1 2 3")])
+        {
+            await UntilAsync(
+                () => here.Connection.RequestAsync($"$JS.API.STREAM.INFO.{stream}", []),
+                static info => ((string[])["the stream is full", "\"messages\":5"]).Any(info.Text.Contains));
+            await here.ExpectAsync(stream, held);
+            await here.PutCopyAsync(stream, Mirror, "UPDATE");
+            await here.ExpectAsync(stream, "1 2 3 4 5");
+        }
+    }
+
+    [Fact]
+    public async Task Copy_names_the_limit_of_a_stream_with_too_many_consumers()
+    {
+        var server = await _servers.StartAsync(BayouServer, "");
+        var here = await _servers.ConnectAsync(server);
+        await FillAsync(here, "S", "", 1, 1);
+        await here.PutConsumerAsync("S");
+        await here.Connection.AskJetStreamAsync("CONSUMER.CREATE.S.d", """{"stream_name":"S","config":{"durable_name":"d","ack_policy":"explicit"}}""");
+        await here.Connection.AskJetStreamAsync("STREAM.UPDATE.S", """{"name":"S","subjects":["S.>"],"max_consumers":1}""");
+
+        var (exitCode, output) = await CopyAsync(server, await _servers.StartAsync(NatsServer, ""));
+        Assert.Contains("raise its max_consumers to 2", output, StringComparison.Ordinal);
+        Assert.Equal(1, exitCode);
+    }
+
+    [Fact]
     public async Task Stream_is_not_copied_while_its_subjects_are_taken_or_its_account_has_no_room()
     {
         var old = await _servers.StartAsync(NatsServer, Accounts);
