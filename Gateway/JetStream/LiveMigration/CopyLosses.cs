@@ -34,7 +34,7 @@ internal static class CopyLosses
 
     private static string? FindInSubjects(StreamStats held, StreamConfig config) =>
         held.Subjects.Keys.FirstOrDefault(static subject => subject.Contains('\uFFFD', StringComparison.Ordinal)) is { } changed
-            ? $"its subject {changed} seems not to be UTF-8, and a live copy changes such subjects: remove those messages, or move the stream by bayou copy"
+            ? $"its subject {changed} seems not to be UTF-8, and a live copy changes such subjects: remove those messages, or take its files over"
             : config.MaxMessagesPerSubject > 0 && held.Subjects.FirstOrDefault(one => one.Value > config.MaxMessagesPerSubject) is ({ } full, var count)
             ? $"it has {count} messages of {full}, so it would drop the oldest: raise its max_msgs_per_subject on the other server to {count} or more"
             : null;

@@ -41,7 +41,7 @@ internal static class ArchiveFormat
             }
 
             yield return new ArchiveEntry(
-                Encoding.UTF8.GetString(ReadPart(file, nameLength, MaxNameBytes)), (long)(time >> 1) ^ -(long)(time & 1), sequence,
+                ReadPart(file, nameLength, MaxNameBytes), (long)(time >> 1) ^ -(long)(time & 1), sequence,
                 ReadPart(file, headersLength, MaxPartBytes), ReadPart(file, payloadLength, MaxPartBytes));
         }
     }
@@ -70,4 +70,8 @@ internal static class ArchiveFormat
     private static InvalidDataException Damaged() => new("the archive is damaged or incomplete");
 }
 
-internal sealed record ArchiveEntry(string Name, long Timestamp, ulong Sequence, byte[] Headers, byte[] Payload);
+internal sealed record ArchiveEntry(byte[] RawName, long Timestamp, ulong Sequence, byte[] Headers, byte[] Payload)
+{
+    /// <summary>The name as text. That of a message is its subject, which need not be UTF-8.</summary>
+    public string Name => Encoding.UTF8.GetString(RawName);
+}

@@ -113,7 +113,7 @@ internal sealed class StreamBackupReader
     /// <summary>Reads the messages from a sequence on, in order.</summary>
     public IEnumerable<StoredMessage> ReadMessages(ulong first) => (_isArchive
         ? Entries().Where(static entry => entry.Sequence > 0)
-            .Select(static entry => new StoredMessage(entry.Sequence, entry.Timestamp, entry.Name, entry.Headers, entry.Payload))
+            .Select(static entry => new StoredMessage(entry.Sequence, entry.Timestamp, "", entry.Headers, entry.Payload).WithSubject(entry.RawName))
         : Blocks().SelectMany(file => ReadBlock(file.Name, file.Content)))
         .Where(message => message.Sequence >= first && !_erased.Contains(message.Sequence));
 

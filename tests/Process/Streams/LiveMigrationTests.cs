@@ -158,7 +158,7 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
     }
 
-    /// <summary>The limits count bytes as nats-server does: 34 for each of these messages.</summary>
+    /// <summary>Each of these messages counts 34 bytes.</summary>
     [Fact]
     public async Task Mirror_that_discards_new_messages_waits_for_room()
     {

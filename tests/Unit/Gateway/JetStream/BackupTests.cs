@@ -143,16 +143,17 @@ public sealed class BackupTests
         [
             .. "NATSARC1"u8, .. Entry("state.json", 0, "", """{"messages":2,"first_seq":3,"last_seq":9}"""),
             .. Entry("consumers/c", 0, "", """{"config":{"durable_name":"c"},"state":{"ack_floor":{"consumer_seq":1,"stream_seq":3}}}"""),
-            .. Entry("s.a", 3, "NATS/1.0\r\n\r\n", "three"), .. Entry("s.b", 7, "", "seven"),
+            .. Entry("s.a", 3, "NATS/1.0\r\n\r\n", "three"), .. Entry("s.\u00e9", 7, "", "seven"),
         ];
         var backup = new StreamBackupReader(Packed([.. entries, .. Entry("", 0, "", "")]));
         Assert.Equal((9UL, new ConsumerPosition(1, 3)), (backup.LastSequence, backup.Consumers["c"].Position));
-        Assert.Equal(["3 s.a three", "7 s.b seven"], backup.ReadMessages(first: 1).Select(Describe));
+        Assert.Equal(["3 s.a three", "7 s.\uFFFD seven"], backup.ReadMessages(first: 1).Select(Describe));
+        Assert.Equal([.. "s."u8, 0xe9], backup.ReadMessages(first: 7).Single().EncodeSubject());
         Assert.Throws<InvalidDataException>(() => new StreamBackupReader(Packed(entries)));
 
         // All numbers are below 128, and take one byte.
         static byte[] Entry(string name, byte sequence, string headers, string payload) =>
-            [(byte)name.Length, 2, sequence, (byte)headers.Length, (byte)payload.Length, .. Encoding.ASCII.GetBytes(name + headers + payload)];
+            [(byte)name.Length, 2, sequence, (byte)headers.Length, (byte)payload.Length, .. Encoding.Latin1.GetBytes(name + headers + payload)];
 
         static MemoryStream Packed(byte[] archive)
         {
