@@ -159,7 +159,7 @@ internal sealed class CopyCommand(MessagingConsole console)
         }
         catch (IOException exception) when (most > 0 && consumers > most)
         {
-            // A stream keeps its consumers when that limit is lowered, but a restore creates them anew.
+            // Lowering that limit deletes no consumers, but a restore has to create them all.
             throw new IOException($"{exception.Message}. It has {consumers} consumers: raise its max_consumers to {consumers} first", exception);
         }
 

@@ -49,12 +49,12 @@ internal sealed class BlockSurvey
         changes?.Deleted.ForEach(deleted.Add);
     }
 
-    /// <summary>What is known of the newer rollups that cover a message.</summary>
+    /// <summary>The evidence for the newer rollups that cover a message.</summary>
     private enum Rollup
     {
         None,
 
-        /// <summary>It has had an effect only if the message before it is deleted.</summary>
+        /// <summary>The rollup counts only if the message before it is deleted.</summary>
         Unproven,
         Proven,
     }
