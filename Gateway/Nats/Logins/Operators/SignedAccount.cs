@@ -44,7 +44,8 @@ internal sealed class SignedAccount
             }
         }
 
-        foreach (var key in jwt.Claims.SigningKeys)
+        // A key of another algorithm signs nothing here. It must not close the account, whose other keys still do.
+        foreach (var key in jwt.Claims.SigningKeys.Where(static key => UserKey.TryParse(key.Key, PrefixByte.Account) is not null))
         {
             _signers[key.Key] = key.Template;
         }
@@ -194,7 +195,7 @@ internal sealed class SignedAccount
             return "the destination of a trace or a latency report has white space";
         }
 
-        return claims.DefaultPermissions.AreValid && claims.SigningKeys.All(static key => UserKey.TryParse(key.Key, PrefixByte.Account) is not null)
+        return claims.DefaultPermissions.AreValid && claims.SigningKeys.All(static key => !string.IsNullOrEmpty(key.Key))
             ? null
             : "its default permissions or signing keys are invalid";
     }

@@ -75,7 +75,8 @@ public sealed class OperatorUsersTests : IDisposable
     [Fact]
     public void SigningKey_SignsForItsAccount()
     {
-        var account = _operator.SignAccount(new { signing_keys = new[] { _signer.Public } });
+        // The first one is of an algorithm that this server does not know.
+        var account = _operator.SignAccount(new { signing_keys = new[] { new string('A', 80), _signer.Public } });
         var user = _operator.SignUser(_user, new { issuer_account = _operator.Account.Public, pub = new { deny = new[] { "x" } } }, _signer);
         var attempt = LogIn(user, account);
         Assert.True(attempt.IsTrue());
