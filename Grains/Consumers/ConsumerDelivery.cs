@@ -460,9 +460,11 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Completes when the acks that remove messages are in the log. Without them, the jobs of a deleted consumer would be done again.</summary>
     public Task ReportAcksAsync() => Executor.RunAsync(async () =>
     {
-        if (IsOfWorkQueue && !IsStopped && Progress is not null)
+        if (IsOfWorkQueue && !IsStopped && Progress is { } progress && !await progress.ReportAsync())
         {
-            await RequireReportAsync();
+            // An abandoned consumer would else try to end a thousand times a second, for as long as its store is away.
+            _lastUse = Now;
+            throw ProposalQueue.NotLeader(leader: null);
         }
 
         return true;
