@@ -233,7 +233,7 @@ public static class GatewayServices
         provider.GetService<IResponderLease>(),
         provider.GetService<StreamingOptions>()?.DiscoverPrefix)
     {
-        StandbyGroup = provider.GetService<StreamingOptions>()?.FaultToleranceGroup ?? "",
+        StandbyGroup = provider.GetService<ActiveGroup>()?.Name ?? "",
     };
 
     private static ServerDescription CreateDescription(IServiceProvider provider) => new(

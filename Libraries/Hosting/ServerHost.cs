@@ -1,5 +1,6 @@
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Pages.Administration;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Stan;
@@ -41,6 +42,7 @@ internal static class ServerHost
         var builder = CommonServices.CreateBuilder(options, configuration);
         builder.Services
             .AddNatsServer(options, source)
+            .AddSingleton(new ActiveGroup(options.Streaming.FaultToleranceGroup))
             .AddPages(options)
             .AddReplication(options, store, fail)
             .AddNeighbours(options, store)

@@ -74,6 +74,26 @@ public sealed class FaultToleranceTests
         Assert.Contains("Group pair has the cluster id of this server", further.Log, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Server_without_a_group_serves_on_when_a_first_standby_waits_for_its_store()
+    {
+        using var directory = new TemporaryDirectory();
+        int[] routes = [FreePort.Find(), FreePort.Find()];
+        var launch = Launch(directory, routes, 0);
+        await using var holder = await ServerProcess.StartAsync(launch with { Flags = [.. launch.Flags.Skip(3)] });
+        await using var standby = ServerProcess.Begin(Launch(directory, routes, 1));
+        await standby.WaitForLogAsync("Standby of group pair");
+        await using var direct = await NatsConnection.ConnectAsync(holder.Port);
+        await using var connection = await NatsConnection.ConnectAsync(standby.Port);
+        connection.Subscribe("echo", message => connection.Publish(message.ReplyTo, []));
+        await Eventually.HoldsAsync(async () => !(await direct.RequestAsync("echo", [])).IsNoResponders);
+
+        var client = await StanClient.ConnectAsync(direct);
+        var subscription = await client.SubscribeAsync("pair");
+        await client.PublishAsync("pair", "served");
+        Assert.Equal("served", (await subscription.TakeAndAckAsync(1))[0].Data.ToStringUtf8());
+    }
+
     /// <summary>A server of a group or a partition gives out ack inboxes of another form, and subscriptions outlive a restart.</summary>
     [Theory]
     [InlineData("", "ft_group: pair")]

@@ -139,7 +139,7 @@ internal sealed record RouteInfo
     [JsonIgnore]
     public string? StreamingId => FindText(StreamingIdKey);
 
-    /// <summary>The fault-tolerant group of a Bayou server, active or standby; null if it is in none, or does not say.</summary>
+    /// <summary>The fault-tolerant group whose active server it is; null if there is none, or it does not say.</summary>
     [JsonIgnore]
     public string? StandbyGroup => FindText(StandbyGroupKey);
 

@@ -144,7 +144,7 @@ public sealed partial class RouteMesh : IClusterName
         return isWanted;
     }
 
-    /// <summary>The fault-tolerant group that this server is in; empty for none.</summary>
+    /// <summary>The fault-tolerant group whose active server this is; empty for none.</summary>
     internal string StandbyGroup { get; init; } = "";
 
     /// <summary>
