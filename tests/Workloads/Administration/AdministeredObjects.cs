@@ -67,7 +67,7 @@ internal sealed class AdministeredObjects
     private async Task CheckAsync(List<(string Name, byte[] Content)> objects)
     {
         var store = $"store={Uri.EscapeDataString(_stream.Account.Qualify(Store))}";
-        var listed = (await _admin.ReadAsync("object_stores.objects", $"{store}&limit=100"))["objects"]!.AsArray();
+        var listed = await ListAsync(store);
         foreach (var (name, content) in objects)
         {
             if (!listed.Any(entry => (string?)entry!["name"] == name && (long)entry["size"]! == content.Length))
@@ -79,5 +79,18 @@ internal sealed class AdministeredObjects
                 _world.Ledger.Report("administered object: has another content", name);
             }
         }
+    }
+
+    private async Task<JsonArray> ListAsync(string store)
+    {
+        var listed = new JsonArray();
+        for (var after = ""; after is not null;)
+        {
+            var page = await _admin.ReadAsync("object_stores.objects", $"{store}&limit=100{after}");
+            page["objects"]!.AsArray().ToList().ForEach(entry => listed.Add(entry!.DeepClone()));
+            after = (string?)page["next"] is { } next ? $"&after={Uri.EscapeDataString(next)}" : null;
+        }
+
+        return listed;
     }
 }
