@@ -82,8 +82,6 @@ internal sealed partial class MqttConnection
         CheckWill(session);
         if (session.TakeRights() || Array.Exists(session.Subscriptions, HasGainedRight))
         {
-            // The connection ends only in its own turn. Until then, newer messages would overtake those that have waited.
-            session.Pause();
             Close(ReasonCode.AdministrativeAction);
         }
     }

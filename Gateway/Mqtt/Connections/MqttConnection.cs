@@ -421,6 +421,12 @@ internal sealed partial class MqttConnection(ClientSession client, MqttAccounts 
     {
         if (!Connection.IsClosed && Interlocked.CompareExchange(ref _reason, (int)reason, -1) == -1)
         {
+            if (reason == ReasonCode.AdministrativeAction)
+            {
+                // The next connection sends what has waited. This one ends only in its own turn, and until then newer messages would overtake those.
+                _session?.Pause();
+            }
+
             Connection.CloseAfterFlush(ClosedReasonOf(reason));
         }
     }
