@@ -64,7 +64,7 @@ public sealed class ClientTests(SharedServer server)
         await modem.ConnectAsync(IPAddress.Loopback, await secure.GetPortAsync());
         await beforeTls.ConnectAsync(IPAddress.Loopback, secure.WebSocketPort);
         await beforeHttp.ConnectAsync(IPAddress.Loopback, secure.WebSocketPort);
-        await using var encrypted = await EncryptAsync(beforeHttp);
+        await using var encrypted = await Wire.EncryptAsync(beforeHttp);
         for (var count = 0; count < 2; count++)
         {
             // The server closes this one when its time is up.
@@ -74,12 +74,12 @@ public sealed class ClientTests(SharedServer server)
                 ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
 
-        await using var stream = await EncryptAsync(modem);
+        await using var stream = await Wire.EncryptAsync(modem);
         await stream.WriteAsync(new Hello().Encode());
         var answer = new byte[4];
         await stream.ReadExactlyAsync(answer);
         Assert.Equal([0x20, 2, 0, 0], answer);
-        await using var late = await EncryptAsync(beforeTls);
+        await using var late = await Wire.EncryptAsync(beforeTls);
         foreach (var webSocket in (SslStream[])[late, encrypted])
         {
             await webSocket.WriteAsync(Encoding.ASCII.GetBytes(
@@ -87,13 +87,6 @@ public sealed class ClientTests(SharedServer server)
                 + $"Sec-WebSocket-Key: {Convert.ToBase64String(new byte[16])}\r\nSec-WebSocket-Protocol: mqtt\r\n\r\n"));
             using var reader = new StreamReader(webSocket);
             Assert.StartsWith("HTTP/1.1 101", await reader.ReadLineAsync(), StringComparison.Ordinal);
-        }
-
-        static async Task<SslStream> EncryptAsync(TcpClient client)
-        {
-            var secured = new SslStream(client.GetStream(), leaveInnerStreamOpen: false, static (_, certificate, _, _) => certificate is not null);
-            await secured.AuthenticateAsClientAsync("localhost");
-            return secured;
         }
     }
 

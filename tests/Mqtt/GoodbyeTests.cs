@@ -67,6 +67,29 @@ public sealed class GoodbyeTests(SharedServer server)
         }
     }
 
+    /// <summary>A server that wakes up finds a command for the device first, and writes it to a socket that is reset.</summary>
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task A_goodbye_that_is_still_in_the_socket_counts_when_a_write_fails(bool encrypts)
+    {
+        using var certificates = new TestCertificates();
+        var tls = $"tls {{ cert_file: \"{certificates.CertificateFile("server")}\", key_file: \"{certificates.KeyFile("server")}\" }}";
+        await using var own = new MqttServer { MoreMqtt = encrypts ? tls : "" };
+        using var controller = await ConnectAsync(await own.GetPortAsync(), new Hello(), encrypts: encrypts);
+        await controller.SubscribeAsync(_name);
+        var process = await own.GetAsync();
+        for (var round = 0; round < 20; round++)
+        {
+            using var device = await ConnectAsync(own.Port, new Hello { WillTopic = _name }, encrypts: encrypts);
+            await device.SubscribeAsync($"{_name}/command");
+            process.Freeze();
+            await controller.PublishAsync($"{_name}/command", "report", qos: 0);
+            await device.SendAsync([.. device.EncodePublish(_name, "last"), 0xE0, 0]);
+            device.Reset();
+            process.Thaw();
+            Assert.Equal("last", await controller.TakeAsync());
+        }
+    }
+
     /// <summary>A sensor that sleeps between its readings need not wait for CONNACK. A server that wakes up finds all its connections at once.</summary>
     [Fact]
     public async Task Packets_behind_a_connect_count_in_a_takeover()

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Security;
 using System.Net.Sockets;
 using System.Text;
 using Bayou.TestKit;
@@ -7,14 +8,14 @@ using Xunit;
 namespace Bayou.MqttTests;
 
 /// <summary>A client that sends exactly the packets that a test names, which no library does.</summary>
-internal sealed class Wire(TcpClient socket, int version) : IDisposable
+internal sealed class Wire(TcpClient socket, Stream stream, int version) : IDisposable
 {
     public const byte PubAck = 0x40;
     public const byte PubRec = 0x50;
     public const byte PubRel = 0x62;
     public const byte PubComp = 0x70;
 
-    private readonly BufferedStream _input = new(socket.GetStream());
+    private readonly BufferedStream _input = new(stream);
     private ushort _lastId = 1000;
 
     /// <summary>The body of the server's CONNACK.</summary>
@@ -22,17 +23,24 @@ internal sealed class Wire(TcpClient socket, int version) : IDisposable
 
     public bool HasSession => ConnAck[0] == 1;
 
-    public static async Task<Wire> OpenAsync(int port, int version)
+    public static async Task<Wire> OpenAsync(int port, int version, bool encrypts = false)
     {
         var socket = new TcpClient(AddressFamily.InterNetwork) { NoDelay = true };
         await socket.ConnectAsync(IPAddress.Loopback, port);
-        return new Wire(socket, version);
+        return new Wire(socket, encrypts ? await EncryptAsync(socket) : socket.GetStream(), version);
+    }
+
+    public static async Task<SslStream> EncryptAsync(TcpClient client)
+    {
+        var secured = new SslStream(client.GetStream(), leaveInnerStreamOpen: false, static (_, certificate, _, _) => certificate is not null);
+        await secured.AuthenticateAsClientAsync("localhost");
+        return secured;
     }
 
     /// <summary>Connects, and expects the code in CONNACK; null takes any.</summary>
-    public static async Task<Wire> ConnectAsync(int port, Hello hello, int? code = 0)
+    public static async Task<Wire> ConnectAsync(int port, Hello hello, int? code = 0, bool encrypts = false)
     {
-        var wire = await OpenAsync(port, hello.Version);
+        var wire = await OpenAsync(port, hello.Version, encrypts);
         await wire.SendAsync(hello.Encode());
         wire.ConnAck = await wire.ExpectAsync(0x20);
         Assert.Equal(code ?? wire.ConnAck[1], wire.ConnAck[1]);
@@ -55,7 +63,7 @@ internal sealed class Wire(TcpClient socket, int version) : IDisposable
 
     public static byte[] VarInt(int number) => number < 0x80 ? [(byte)number] : [(byte)(number | 0x80), .. VarInt(number >> 7)];
 
-    public async Task SendAsync(byte[] bytes) => await socket.GetStream().WriteAsync(bytes);
+    public async Task SendAsync(byte[] bytes) => await stream.WriteAsync(bytes);
 
     public void EndOutput() => socket.Client.Shutdown(SocketShutdown.Send);
 

@@ -253,6 +253,8 @@ public abstract class Connection : IPublisher
 
         try
         {
+            // TLS has last bytes of its own, for which a peer that reads nothing leaves no room.
+            await using var aborting = timeout.Token.UnsafeRegister(static transport => ((IConnectionTransport)transport!).Abort(), _transport);
             await _transport.EndOutputAsync(reason);
         }
         catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or InvalidOperationException)

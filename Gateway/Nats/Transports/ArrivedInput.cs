@@ -30,6 +30,10 @@ internal sealed class ArrivedInput(ConnectionContext context)
             var arrived = new ArrivedInput(connection);
             side.SetValue(connection, new Pipes(pipes.Input, new Writer(pipes.Output, arrived)));
             connection.Features.Set(arrived);
+            if (arrived._socket is { } socket)
+            {
+                connection.Transport = new Pipes(connection.Transport.Input, new SocketWriter(socket, arrived));
+            }
         }
     }
 
