@@ -75,7 +75,7 @@ internal sealed partial class JetStreamApi
         Receivers = new JetStreamReceivers(_router, stored, _domain, time)
         {
             Advisories = Advisories,
-            Place = isAlwaysLong || isInRegion || _router.OffersLongAcks ? $"{_domain ?? "_"}.{SubjectNames.Hash(account.Name)}." : "",
+            Place = isAlwaysLong || isInRegion || _router.OffersLongAcks ? Place : "",
             IsAlwaysLong = isAlwaysLong,
             IsLongForLeaves = _router.OffersLongAcks && !isAlwaysLong && !isInRegion,
             Marks = isInRegion || _router.OffersLongAcks ? stream => Streams!.Account.FollowMark(stream, Site) : null,
@@ -141,6 +141,9 @@ internal sealed partial class JetStreamApi
 
     /// <summary>Whether that is the server's id, for lack of a name. Its own clients may then bring acks from before its start.</summary>
     private bool IsSiteOfOneStart => Site == _identity.Id;
+
+    /// <summary>The tokens that the long form of an ack has before the stream.</summary>
+    private string Place => $"{_domain ?? "_"}.{SubjectNames.Hash(_account)}.";
 
     private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, $"$JS.{_domain}.API."];
 
@@ -476,6 +479,9 @@ internal sealed partial class JetStreamApi
         private readonly byte[]? _ownDomain =
             api._router.HasLeaves || api.SuperCluster is not null ? Encoding.UTF8.GetBytes($"$JS.ACK.{api._domain ?? "_"}.") : null;
 
+        /// <summary>The same with the account, on every server. Rights for the short form take these two tokens for a stream and a consumer.</summary>
+        private readonly byte[] _ownPlace = Encoding.UTF8.GetBytes($"$JS.ACK.{api.Place}");
+
         /// <summary>The consumer of the last ack, until a read ends. Acks come in rows for one consumer, which then need no lookup.</summary>
         private volatile Target? _last;
 
@@ -582,9 +588,9 @@ internal sealed partial class JetStreamApi
             }
         }
 
-        /// <summary>Whether an ack is for another domain, where a stream and a consumer may have the same names. The short form cannot tell.</summary>
+        /// <summary>Whether an ack is for another domain or account, whose streams and consumers may have the same names. The short form cannot tell.</summary>
         private bool IsOfOtherDomain(ReadOnlySpan<byte> subject, bool isLong) =>
-            _ownDomain is not null && (isLong ? !subject.StartsWith(_ownDomain) : !api.TakesShortAcks);
+            isLong ? !subject.StartsWith(_ownPlace) : _ownDomain is not null && !api.TakesShortAcks;
 
         /// <summary>Routes an ack by the stream's mark in its subject, not by the stream's name.</summary>
         private Target Aim(Target named, ReadOnlySpan<byte> token)

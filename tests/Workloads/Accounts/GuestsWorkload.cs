@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Bayou.Workloads.Clients.JetStream;
+using Bayou.Workloads.Clients.Nats;
 using Bayou.Workloads.Ledgers;
 using Bayou.Workloads.Sites;
 
@@ -16,6 +17,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
     private const string Box = "TRADE_LETTERS";
     private const string Desk = "DESK";
     private const string Prefix = "HOST.API";
+    private const string Reader = "reader";
     private const int Entries = 5;
 
     private static readonly string[] ConsumerApi = [$"CONSUMER.*.{Open}.*"];
@@ -30,6 +32,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
     private Account _host = null!;
     private JetStreamClient _owner = null!;
     private Destination _stored = null!;
+    private Login? _clerk;
     private int _deskVisits;
 
     public override double Share => 0.25;
@@ -53,6 +56,12 @@ public sealed class GuestsWorkload(World world) : Workload(world)
         _guests.Add(new Guest("another account", sites.Importer.Owner, Prefix));
         var allowed = ConsumerApi.Select(static subject => $"$JS.API.{subject}").Append("$JS.ACK.>").Append($"{Desk}.open");
         _guests.Add(new Guest("a user who may not publish there", _host.AddUser("guest", new JsonObject { ["publish"] = allowed.ToJson() }), "$JS.API"));
+        var rights = new JsonObject
+        {
+            ["allow"] = new JsonArray("$JS.API.>", $"$JS.ACK.{Open}.>", "$JS.ACK.*.own.>", "$JS.*.API.>"),
+            ["deny"] = new JsonArray($"$JS.API.STREAM.MSG.GET.{Guarded}"),
+        };
+        _clerk = _host.AddUser("clerk", new JsonObject { ["publish"] = rights });
     }
 
     public override async Task SetUpAsync()
@@ -68,9 +77,11 @@ public sealed class GuestsWorkload(World world) : Workload(world)
         {
             await FillVaultAsync(account);
         }
+
+        await _owner.CreateConsumerAsync(Guarded, new JsonObject { ["durable_name"] = Reader, ["ack_policy"] = "explicit" });
     }
 
-    public override Task RunAsync() => Task.WhenAll(TradeAsync(), VisitAsync());
+    public override Task RunAsync() => Task.WhenAll(TradeAsync(), VisitAsync(), _clerk is null ? Task.CompletedTask : RespellAsync(_clerk));
 
     public override async Task SettleAsync()
     {
@@ -278,6 +289,38 @@ public sealed class GuestsWorkload(World world) : Workload(world)
         // The other account has a guarded stream of its own, to which it may publish.
         var message = Ledger.Issue(guest.Client.Name, guest.Login.Account, $"{(isImporter ? Open : stream)}.forged");
         guest.Client.Nats.Publish(message.Subject, message.Payload);
+    }
+
+    /// <summary>A right means the same in each spelling of a subject: under the domain of the site, and in the long form of an ack.</summary>
+    private async Task RespellAsync(Login login)
+    {
+        var nats = Connect(_site, login, "clerk");
+        var clerk = new JetStreamClient(nats, _site.Domain is null ? "$JS.API" : $"$JS.{_site.Domain}.API");
+        var inbox = nats.NewInbox();
+        using var subscription = nats.Subscribe(inbox, OnAnswer);
+        while (await PauseAsync(10))
+        {
+            var ack = $"$JS.ACK.{Random.Pick($"{Open}.any", $"{_site.Domain ?? "_"}.own")}.{Guarded}.{Reader}.1.1.1.1.0";
+            if (!Step($"a clerk reads {Guarded} under the domain, and by {ack}"))
+            {
+                continue;
+            }
+
+            if (await clerk.CallAsync($"STREAM.MSG.GET.{Guarded}", new JsonObject { ["seq"] = 1 }, TimeSpan.FromSeconds(1)) is { IsSuccess: true } answer)
+            {
+                Ledger.Report("request: is served under the domain without the right", $"{answer}");
+            }
+
+            nats.Publish(ack, "+NXT"u8, replyTo: inbox);
+        }
+
+        void OnAnswer(NatsMessage answer)
+        {
+            if (answer.Payload.Length > 0)
+            {
+                Ledger.Report("ack: reaches a consumer without the right", $"the clerk gets {answer.Subject}", Ledger.Find(answer.Payload));
+            }
+        }
     }
 
     private sealed record Guest(string Role, Login Login, string Prefix)
