@@ -268,8 +268,9 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         return !isAimed || permissions.Grants(command.ReplyTo);
     }
 
-    private bool IsStored(ReadOnlySpan<byte> subject) =>
-        Array.Exists(Connection.Dispatcher.Match(subject).Internals, static own => own.Subscriber is { IsReceiver: true, IsSilent: false });
+    /// <summary>An alias is the name of a bucket under its domain.</summary>
+    private bool IsStored(ReadOnlySpan<byte> subject) => Array.Exists(
+        Connection.Dispatcher.Match(subject).Internals, static own => own.Subscriber is { IsReceiver: true, IsSilent: false } || own.Forwarder is SubjectAlias);
 
     private bool IsAnsweredByServer(ReadOnlySpan<byte> subject)
     {

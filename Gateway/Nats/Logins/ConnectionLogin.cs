@@ -375,7 +375,10 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
         _authenticator = authenticator;
         TrySit(attempt, isAdmitted: true);
         connection.Limit(attempt.Limits, _seat);
-        _permissions = attempt.Rules is { } rules ? new ConnectionPermissions(rules, services.Time, _permissions) : null;
+
+        // The domain is a leaf's only way to this JetStream, and as in nats-server its permissions name it so.
+        var domain = connection.Options.IsLeaf ? null : services.Settings.Options.JetStream.Domain;
+        _permissions = attempt.Rules is { } rules ? new ConnectionPermissions(rules, services.Time, _permissions, domain) : null;
         connection.Restrict(_permissions);
     }
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Records;
@@ -12,6 +13,7 @@ namespace Bayou.Gateway.Permissions;
 public sealed class ConnectionPermissions : IPublishRights
 {
     private readonly UserRules _rules;
+    private readonly byte[] _domainPrefix;
     private readonly PublishVerdicts? _publish;
     private readonly ExpectedReplies? _replies;
     private volatile SubjectPatterns? _hidden;
@@ -19,10 +21,12 @@ public sealed class ConnectionPermissions : IPublishRights
     /// <param name="rules">The user's rules.</param>
     /// <param name="time">Times the replies.</param>
     /// <param name="before">The permissions that the same login had so far. Its open requests stay, unless the right to reply has changed.</param>
-    internal ConnectionPermissions(UserRules rules, TimeProvider time, ConnectionPermissions? before = null)
+    /// <param name="domain">The JetStream domain under which the connection reaches this server's API too; null if subjects count as they are written.</param>
+    internal ConnectionPermissions(UserRules rules, TimeProvider time, ConnectionPermissions? before = null, string? domain = null)
     {
         _rules = rules;
-        _publish = rules.Publish.AllowAll ? null : new PublishVerdicts(rules.Publish);
+        _domainPrefix = domain is null ? [] : Encoding.UTF8.GetBytes($"$JS.{domain}.API.");
+        _publish = rules.Publish.AllowAll ? null : new PublishVerdicts(rules.Publish, _domainPrefix);
         _replies = rules.Responses is not { } responses ? null
             : responses == before?._rules.Responses ? before._replies
             : new ExpectedReplies(responses, time);
@@ -42,7 +46,7 @@ public sealed class ConnectionPermissions : IPublishRights
     public bool WouldAllowPublish(ReadOnlySpan<byte> subject) => _publish is null || _publish.Allow(subject) || _replies?.Has(subject) == true;
 
     /// <inheritdoc/>
-    public bool Grants(ReadOnlySpan<byte> subject) => _rules.Publish.Allow(subject);
+    public bool Grants(ReadOnlySpan<byte> subject) => _rules.Publish.Allow(subject, _domainPrefix);
 
     /// <summary>Whether the client's message to a subject may name a longer subject, see <see cref="PublishRules.AllowNaming"/>. Any thread.</summary>
     public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) => _rules.Publish.AllowNaming(subject, below);

@@ -6,7 +6,7 @@ namespace Bayou.Gateway.Permissions;
 /// Caches whether a connection may publish to its recent subjects: 128 of them, as in nats-server. Owned by the connection's read loop. Slots reuse their
 /// buffers, so a message costs no allocation even when subjects evict each other.
 /// </summary>
-internal sealed class PublishVerdicts(PublishRules rules)
+internal sealed class PublishVerdicts(PublishRules rules, byte[] domainPrefix)
 {
     private const int SlotCount = 128;
 
@@ -20,7 +20,7 @@ internal sealed class PublishVerdicts(PublishRules rules)
     {
         if (subject.Length > MaxSubjectBytes)
         {
-            return rules.Allow(subject);
+            return rules.Allow(subject, domainPrefix);
         }
 
         var hash = SubjectHash.Compute(subject);
@@ -30,7 +30,7 @@ internal sealed class PublishVerdicts(PublishRules rules)
             return slot.IsAllowed;
         }
 
-        var isAllowed = rules.Allow(subject);
+        var isAllowed = rules.Allow(subject, domainPrefix);
         if (slot.Subject is null || slot.Subject.Length < subject.Length)
         {
             slot.Subject = new byte[subject.Length];

@@ -18,6 +18,8 @@ internal sealed class UserRules(UserPermissions permissions)
 /// <summary>Where a user may publish.</summary>
 internal sealed class PublishRules(UserPermissions permissions)
 {
+    private const int MaxStackBytes = 512;
+
     private readonly bool _isAllAllowed = permissions.Publish.Allow.Count == 0 && permissions.Responses is null;
     private readonly SubjectPatterns _allowed = new(ImpliedSubjects.AddToAllowed(permissions.Publish.Allow));
     private readonly SubjectPatterns _denied = new(ImpliedSubjects.AddToDenied(permissions.Publish.Deny));
@@ -26,6 +28,33 @@ internal sealed class PublishRules(UserPermissions permissions)
     public bool AllowAll => _isAllAllowed && _denied.IsEmpty;
 
     public bool Allow(ReadOnlySpan<byte> subject) => (_isAllAllowed || _allowed.Match(subject)) && !_denied.Match(subject);
+
+    /// <summary>
+    /// The same for a client of a server with a JetStream domain, whose API and buckets have a second name. Neither name may be denied. The plain one must be
+    /// allowed, as in nats-server; for the API the other will do, as it did in earlier releases.
+    /// </summary>
+    /// <param name="subject">The subject as the client has written it.</param>
+    /// <param name="domainPrefix"><c>$JS.domain.API.</c>; empty where subjects have one name.</param>
+    public bool Allow(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> domainPrefix)
+    {
+        if (domainPrefix.IsEmpty || !subject.StartsWith(domainPrefix))
+        {
+            return Allow(subject);
+        }
+
+        var rest = subject[domainPrefix.Length..];
+        if (rest.StartsWith("$KV."u8) || rest.StartsWith("$OBJ."u8))
+        {
+            return Allow(rest) && !_denied.Match(subject);
+        }
+
+        var head = "$JS.API."u8;
+        var length = head.Length + rest.Length;
+        var plain = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
+        head.CopyTo(plain);
+        rest.CopyTo(plain[head.Length..]);
+        return (_isAllAllowed || _allowed.Match(subject) || _allowed.Match(plain)) && !_denied.Match(subject) && !_denied.Match(plain);
+    }
 
     /// <summary>
     /// Whether a message to <paramref name="subject"/> may name <paramref name="below"/>: the same subject with more tokens, whose wildcards stand for all that

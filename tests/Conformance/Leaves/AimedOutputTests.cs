@@ -113,6 +113,19 @@ public sealed class AimedOutputTests(AimedOutputTests.Servers servers) : IClassF
         Assert.Equal(1, await ReadStateAsync(guest, "last_seq"));
     }
 
+    [Fact]
+    public async Task Server_does_not_answer_into_a_bucket_under_its_domain_either()
+    {
+        var guest = await servers.Hub.ConnectAsync("guest");
+        await guest.AskJetStreamAsync("STREAM.CREATE." + _kept, $$"""{"name":"{{_kept}}","subjects":["$KV.{{_kept}}.>"]}""");
+
+        guest.Publish("$JS.API.INFO", [], $"$JS.hub.API.$KV.{_kept}.key");
+
+        await guest.RoundTripAsync();
+        Assert.Contains("Permissions Violation for Publish with Reply", Assert.Single(guest.Errors), StringComparison.Ordinal);
+        Assert.Equal(0, await ReadStateAsync(guest, "last_seq"));
+    }
+
     [Theory]
     [InlineData("$JS.API.STREAM.PURGE.{0}")]
     [InlineData("kept.{0}.a")]
@@ -222,7 +235,7 @@ public sealed class AimedOutputTests(AimedOutputTests.Servers servers) : IClassF
                     mappings { "mapped.*": "$1" }
                     users: [
                       { user: ann, password: ann }
-                      { user: guest, password: guest, permissions { publish { deny: [ "kept.>", "_INBOX.>" ] } } }
+                      { user: guest, password: guest, permissions { publish { deny: [ "kept.>", "$KV.>", "_INBOX.>" ] } } }
                       { user: service, password: service, permissions { publish: "service.>", allow_responses: true } }
                     ]
                   }

@@ -215,5 +215,20 @@ public sealed class ConnectionPermissionsTests
 
     private static byte[] Bytes(string text) => Encoding.ASCII.GetBytes(text);
 
+    [Theory]
+    [InlineData("$JS.API.>", "none", "INFO", true)]
+    [InlineData("$JS.hub.API.>", "none", "INFO", true)]
+    [InlineData(">", "$JS.API.>", "INFO", false)]
+    [InlineData(">", "$JS.hub.API.>", "INFO", false)]
+    [InlineData("$KV.>", "none", "$KV.b.k", true)]
+    [InlineData("$JS.>", "none", "$KV.b.k", false)]
+    [InlineData(">", "$OBJ.>", "$OBJ.b.k", false)]
+    public void SubjectUnderTheOwnDomain_CountsUnderBothNames(string allow, string deny, string request, bool isAllowed)
+    {
+        var rules = new UserRules(new UserPermissions { Publish = new SubjectPermissions { Allow = [allow], Deny = [deny] } });
+        var (permissions, subject) = (new ConnectionPermissions(rules, _time, domain: "hub"), Encoding.UTF8.GetBytes($"$JS.hub.API.{request}"));
+        Assert.Equal((isAllowed, isAllowed), (permissions.AllowPublish(subject), permissions.Grants(subject)));
+    }
+
     private ConnectionPermissions Permissions(UserPermissions permissions) => new(new UserRules(permissions), _time);
 }
