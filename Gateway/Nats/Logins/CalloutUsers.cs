@@ -21,7 +21,7 @@ internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callou
     {
         // A token goes with any name, so a client that is accepted has only the name that it has proved.
         var name = (accepted is not null ? accepted.Identity : string.IsNullOrEmpty(connect.Login) ? given.Login : connect.Login) ?? "";
-        var isSpared = accepted is not null && accepted.Account != AccountNames.Global && callout.AllowedAccounts.Count > 0
+        var isSpared = !connect.IsLeaf && accepted is not null && accepted.Account != AccountNames.Global && callout.AllowedAccounts.Count > 0
             && !callout.AllowedAccounts.Contains(accepted.Account);
         return isSpared || callout.AuthUsers.Contains(name)
             ? null

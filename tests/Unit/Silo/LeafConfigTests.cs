@@ -16,6 +16,7 @@ public sealed class LeafConfigTests
     [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', account: SHOP } ] }", "the account \"SHOP\", which is none of the accounts")]
     [InlineData("leafnodes { remotes: [ { urls: [ 'nats://hub.test', 'ws://hub.test' ] } ] }", "must all be WebSockets, or none of them")]
     [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', deny_exports: 'a..b' } ] }", "deny_exports has an invalid subject")]
+    [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', deny_imports: 't.{{account-hash()}}.>' } ] }", "deny_imports would deny nothing")]
     [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', proxy { url: 'socks://proxy.test' } } ] }", "an address such as")]
     [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', forward { subjects: a } } ] }", "enable jetstream")]
     [InlineData("leafnodes { remotes: [ { url: 'nats://hub.test', forward { max_bytes: 1MB } } ] }", "forward needs subjects")]

@@ -21,6 +21,9 @@ internal sealed record AccountClaims : IClaims
 
     public IReadOnlyList<SigningKeyClaims> SigningKeys { get; set; } = [];
 
+    /// <summary>Whether the account's own key signs nothing, which its operator can also demand.</summary>
+    public bool StrictSigningKeyUsage { get; set; }
+
     /// <summary>Revoked users, each with a time in seconds since 1970. A user's JWTs issued at or before that time are invalid.</summary>
     public RevocationClaims Revocations { get; set; } = [];
 

@@ -9,12 +9,12 @@ internal static class DailyTimes
 
     /// <summary>The end of the current time range, in seconds since 1970; the latest end if several ranges apply, null if none does.</summary>
     /// <param name="times">The daily time ranges.</param>
-    /// <param name="location">Their time zone, as <c>Europe/Berlin</c>; empty for that of this machine.</param>
+    /// <param name="location">Their time zone, as <c>Europe/Berlin</c>; empty or <c>Local</c> for that of this machine.</param>
     /// <param name="now">The time in seconds since 1970.</param>
     public static long? FindEnd(IEnumerable<TimeClaims> times, string location, long now)
     {
         var zone = TimeZoneInfo.Local;
-        if (location.Length > 0 && !TimeZoneInfo.TryFindSystemTimeZoneById(location, out zone))
+        if (location is not ("" or "Local") && !TimeZoneInfo.TryFindSystemTimeZoneById(location, out zone))
         {
             return null;
         }

@@ -19,7 +19,8 @@ internal static class FirstVersion
     {
         try
         {
-            if (JsonNode.Parse(content, documentOptions: new JsonDocumentOptions { AllowDuplicateProperties = false }) is not JsonObject jwt
+            var names = new JsonNodeOptions { PropertyNameCaseInsensitive = true };
+            if (JsonNode.Parse(content, names, new JsonDocumentOptions { AllowDuplicateProperties = false }) is not JsonObject jwt
                 || jwt["nats"] is not JsonObject claims)
             {
                 throw new JsonException();
@@ -40,9 +41,9 @@ internal static class FirstVersion
             claims["version"] = JwtReader.CurrentVersion;
             return Encoding.UTF8.GetBytes(jwt.ToJsonString());
         }
-        catch (InvalidOperationException e)
+        catch (Exception e) when (e is InvalidOperationException or ArgumentException)
         {
-            throw new JsonException("A text has half a character.", e);
+            throw new JsonException("A text has half a character, or two names differ only in their capitals.", e);
         }
     }
 }

@@ -8,6 +8,7 @@ namespace Bayou.Gateway.Logins.Operators;
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Metadata,
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
+    PropertyNameCaseInsensitive = true, // As in Go. A restriction whose name is not recognised would be left out.
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(Jwt<AccountClaims>))]
 [JsonSerializable(typeof(Jwt<ActivationClaims>))]

@@ -86,9 +86,9 @@ internal sealed partial class PermissionTemplate(Jwt<UserClaims> user, Jwt<Accou
         _ => null,
     };
 
-    /// <summary>Finds the values of a tag. Tags are written as <c>key:value</c>.</summary>
+    /// <summary>Finds the values of a tag. Tags are written as <c>key:value</c>, with the key in small letters.</summary>
     private static List<string> Find(IEnumerable<string> tags, string key) =>
-        [.. tags.Where(tag => tag.StartsWith(key + ":", StringComparison.OrdinalIgnoreCase)).Select(tag => tag[(key.Length + 1)..])];
+        [.. tags.Where(tag => tag.StartsWith(key.ToLowerInvariant() + ":", StringComparison.Ordinal)).Select(tag => tag[(key.Length + 1)..])];
 
     [GeneratedRegex(@"\{\{(?<name>[^}]+)\}\}", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex Places();

@@ -100,7 +100,7 @@ internal sealed class NetworkListConverter : JsonConverter<IReadOnlyList<string>
 {
     public override IReadOnlyList<string> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         reader.TokenType == JsonTokenType.String
-            ? reader.GetString()!.Split(',', StringSplitOptions.TrimEntries)
+            ? reader.GetString()!.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             : JsonSerializer.Deserialize(ref reader, JwtJson.ToRead<string[]>()) ?? [];
 
     public override void Write(Utf8JsonWriter writer, IReadOnlyList<string> value, JsonSerializerOptions options) => throw new NotSupportedException();

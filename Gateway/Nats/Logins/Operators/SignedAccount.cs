@@ -50,7 +50,11 @@ internal sealed class SignedAccount
             _signers[key.Key] = key.Template;
         }
 
-        if (!needsSigningKeys)
+        if (needsSigningKeys || jwt.Claims.StrictSigningKeyUsage)
+        {
+            _signers.Remove(jwt.Subject);
+        }
+        else
         {
             _signers[jwt.Subject] = null;
         }

@@ -190,6 +190,12 @@ internal static class LeafRemoteSchema
             reader.AddError(entry, $"{entry.Key} has an invalid subject: \"{subject}\"");
         }
 
+        foreach (var subject in subjects.Where(static subject => subject.Contains("{{", StringComparison.Ordinal)
+            && subject.Contains("account-hash", StringComparison.OrdinalIgnoreCase)))
+        {
+            reader.AddError(entry, $"{entry.Key} would deny nothing for \"{subject}\": account-hash is not supported, so write the hash or * in its place");
+        }
+
         return subjects;
     }
 

@@ -94,7 +94,7 @@ public sealed class OperatorUsersTests : IDisposable
             payload = 100,
         };
         var account = _operator.SignAccount(new { signing_keys = new object[] { new { kind = "user_scope", key = _signer.Public, template } } });
-        object claims = new { type = "user", version = 2, issuer_account = _operator.Account.Public, tags = new[] { "team:a", "team:b" } };
+        object claims = new { type = "user", version = 2, issuer_account = _operator.Account.Public, tags = new[] { "team:a", "team:b", "Team:c" } };
         var attempt = LogIn(TestOperator.Sign(_signer, _user.Public, claims, name: "ann"), account);
         Assert.True(attempt.IsTrue());
         Assert.Equal(["to.ann.>", "team.a", "team.b"], attempt.Rules!.Permissions.Publish.Allow);
@@ -137,6 +137,7 @@ public sealed class OperatorUsersTests : IDisposable
         Refuse("Bad src Ip", atHome, address: "10.1.2.16");
         Refuse("Bad src Ip", atHome, address: "::1");
         Refuse("Bad src Ip", atHome, address: null);
+        Assert.True(LogIn(_operator.SignUser(_user, new { src = "" })).IsTrue());
         var inBrowsers = _operator.SignUser(_user, new { allowed_connection_types = new[] { "WEBSOCKET", "MQTT" } });
         Assert.True(LogIn(inBrowsers, isWebSocket: true).IsTrue());
         Refuse("Connection type", inBrowsers);
@@ -231,6 +232,9 @@ public sealed class OperatorUsersTests : IDisposable
         const long HalfPastEight = (8 * 3600) + 1800;
         Assert.Equal(HalfPastEight + left, DailyTimes.FindEnd([new TimeClaims(start, end)], "UTC", HalfPastEight));
         Assert.Null(DailyTimes.FindEnd([new TimeClaims(start, end)], "Nowhere/Land", HalfPastEight));
+        Assert.Equal(
+            DailyTimes.FindEnd([new TimeClaims(start, end)], "", HalfPastEight),
+            DailyTimes.FindEnd([new TimeClaims(start, end)], "Local", HalfPastEight));
     }
 
     [Fact]
@@ -243,6 +247,29 @@ public sealed class OperatorUsersTests : IDisposable
         var account = TestOperator.Sign(own, _operator.Account.Public, new { type = "account", version = 2, signing_keys = new[] { _signer.Public } });
         Refuse("issuer is not known", _operator.SignUser(_user), account, trusted: strict);
         Assert.True(LogIn(_operator.SignUser(_user, new { issuer_account = _operator.Account.Public }, _signer), account, trusted: strict).IsTrue());
+    }
+
+    [Fact]
+    public void StrictAccount_SignsNoUserWithItsOwnKey()
+    {
+        var account = _operator.SignAccount(new { signing_keys = new[] { _signer.Public, _operator.Account.Public }, strict_signing_key_usage = true });
+        Refuse("issuer is not known", _operator.SignUser(_user), account);
+        Assert.True(LogIn(_operator.SignUser(_user, new { issuer_account = _operator.Account.Public }, _signer), account).IsTrue());
+    }
+
+    [Fact]
+    public void NamesOfClaims_MayHaveCapitals()
+    {
+        object claims = new { Pub = new { Deny = new[] { "x" } }, Subs = 3, Payload = -1, type = "user", version = 2 };
+        string[] users =
+        [
+            TestOperator.Sign(_operator.Account, _user.Public, claims), TestOperator.SignFirstVersion(_operator.Account, _user.Public, "user", claims),
+        ];
+        foreach (var attempt in users.Select(user => LogIn(user)))
+        {
+            Assert.Equal(["x"], attempt.Rules?.Permissions.Publish.Deny);
+            Assert.Equal(3, attempt.Limits?.MaxSubscriptions);
+        }
     }
 
     [Fact]
@@ -273,6 +300,7 @@ public sealed class OperatorUsersTests : IDisposable
     [InlineData("null")]
     [InlineData("{\"type\":\"user\",\"nats\":[]}")]
     [InlineData("{\"type\":\"user\",\"type\":\"user\",\"nats\":{}}")]
+    [InlineData("{\"type\":\"user\",\"Type\":\"user\",\"nats\":{}}")]
     [InlineData("{\"type\":\"user\",\"name\":\"\\ud800\",\"nats\":{}}")]
     public void DamagedFirstVersion_IsRefused(string content)
     {

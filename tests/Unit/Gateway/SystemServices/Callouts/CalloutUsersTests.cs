@@ -43,6 +43,16 @@ public sealed class CalloutUsersTests
     public void UsersOfOtherAccounts_AreSpared(string user, string password, bool isAsked) =>
         Assert.Equal(isAsked, Ask(Options with { Callout = Options.Callout! with { AllowedAccounts = ["SHOP"] } }, user, password) is not null);
 
+    [Fact]
+    public void LeafOfAnotherAccount_IsNotSpared()
+    {
+        var authenticator = new Authenticator(Options with { Callout = Options.Callout! with { AllowedAccounts = ["SHOP"] } });
+        var connect = new ConnectOptions { User = "office", Password = "o", IsLeaf = true };
+        var attempt = authenticator.Find(connect, nonce: null)!;
+        Assert.True(attempt.IsTrue());
+        Assert.NotNull(authenticator.FindQuestion(connect, connect, attempt));
+    }
+
     /// <summary>A token goes with any name, and proves none.</summary>
     [Fact]
     public void ClientWithAToken_IsAskedAbout_AlsoUnderTheNameOfTheService()
