@@ -6,6 +6,7 @@ using Bayou.Replication;
 using Bayou.Silo;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Serialization;
 using Orleans.Storage;
 using Xunit;
 
@@ -45,6 +46,16 @@ public sealed class UnobservedFailureTests
 
         Assert.True(isFound, $"No failure counts as harmless among: {string.Join('\n', left)}");
         Assert.Equal(LogLevel.Error, ServerProcess.LevelOfUnobserved(new(new ObjectDisposedException("store"))));
+    }
+
+    [Fact]
+    public void TaskOfOrleansThatOutlivesItsSilo_IsNoError()
+    {
+        var serializers = SiloContainer.BuildSerializers();
+        var copier = serializers.GetRequiredService<DeepCopier>();
+        serializers.Dispose();
+        var failure = Assert.Throws<ObjectDisposedException>(() => copier.Copy(new List<string>()));
+        Assert.Equal(LogLevel.Debug, ServerProcess.LevelOfUnobserved(new(failure)));
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
