@@ -683,7 +683,8 @@ internal sealed partial class ChannelConsumers(
         var floor = state.Pending is [var oldest, ..] ? oldest.First - 1 : state.LastSent;
         var newest = record!.NewestUntil > floor ? await NewestAsync(settings, record.NewestUntil) : null;
         var matches = await CountMatchesAsync(settings);
-        return await BeginAsync(settings, new ConsumerStartState(state.LastSent, state, newest, matches) { PassedTo = record.PassedTo }, number);
+        var resumed = new ConsumerStartState(state.LastSent, state, newest, matches) { PassedTo = record.PassedTo, ForgottenTo = record.ForgottenTo };
+        return await BeginAsync(settings, resumed, number);
     }
 
     private async Task<ConsumerDelivery> BeginAsync(ConsumerSettings settings, ConsumerStartState start, ulong? number)

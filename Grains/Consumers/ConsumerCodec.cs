@@ -11,7 +11,8 @@ namespace Bayou.Grains.Consumers;
 [Mapper, UseStaticMapper(typeof(StoredFields))]
 internal static partial class ConsumerCodec
 {
-    public static ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil) => ToRecord(consumer, newestUntil, passedTo: 0);
+    public static ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil, ulong passedTo = 0) =>
+        ToRecord(consumer, newestUntil, passedTo, forgottenTo: 0);
 
     [MapProperty(nameof(ConsumerSettings.Acks), nameof(ConsumerRecord.AckPolicy))]
     [MapperIgnoreSource(nameof(ConsumerSettings.Name))]
@@ -24,11 +25,12 @@ internal static partial class ConsumerCodec
     [MapperIgnoreSource(nameof(ConsumerSettings.Replaces))]
     [MapperIgnoreTarget(nameof(ConsumerRecord.UnsureJobs))]
     [MapperIgnoreTarget(nameof(ConsumerRecord.UnsureUntil))]
-    public static partial ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil, ulong passedTo);
+    public static partial ConsumerRecord ToRecord(ConsumerSettings consumer, ulong newestUntil, ulong passedTo, ulong forgottenTo);
 
     [MapProperty(nameof(ConsumerRecord.AckPolicy), nameof(ConsumerSettings.Acks))]
     [MapperIgnoreSource(nameof(ConsumerRecord.NewestUntil))]
     [MapperIgnoreSource(nameof(ConsumerRecord.PassedTo))]
+    [MapperIgnoreSource(nameof(ConsumerRecord.ForgottenTo))]
     [MapperIgnoreSource(nameof(ConsumerRecord.UnsureJobs))]
     [MapperIgnoreSource(nameof(ConsumerRecord.UnsureUntil))]
     [MapperIgnoreTarget(nameof(ConsumerSettings.Start))]

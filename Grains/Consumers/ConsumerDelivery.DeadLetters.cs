@@ -332,7 +332,7 @@ internal sealed partial class ConsumerDelivery
         }
 
         NoteRefusal(Settings, outcome);
-        var goesOn = (outcome.Refused == 0 && !areSomeInHand) || (outcome.Refusal is not null && TrySkipLetters(due));
+        var goesOn = (outcome.Refused == 0 && !areSomeInHand) || (outcome.Refusal is not null && await TrySkipLettersAsync(due));
         _triedTo = goesOn ? 0 : triedTo;
         Wake();
         return goesOn;
@@ -438,21 +438,19 @@ internal sealed partial class ConsumerDelivery
         }
     }
 
-    /// <summary>Ends messages whose letters were just refused, as if there were no policy, while too many are owed. False if it ends none.</summary>
-    private bool TrySkipLetters(List<ulong> tried)
+    /// <summary>Forgets messages whose letters were just refused, as if there were no policy, while too many are owed. False if it forgets none.</summary>
+    private async Task<bool> TrySkipLettersAsync(List<ulong> tried)
     {
-        // A stream that is being restored gets its retention only when it opens.
         var excess = _plan.Failed.GivenUp.Count - MaxOwedToPolicy;
-        if (excess <= 0 || KeysWaitForLetters || Channel.RemovesAcknowledged || Channel.Stream?.Phase == StreamPhase.Restoring)
+        if (excess <= 0 || KeysWaitForLetters)
         {
             return false;
         }
 
-        var skipped = tried.Where(_plan.Failed.IsGivenUp).Take(excess).ToList();
+        var skipped = await TryForgetAsync([.. tried.Where(_plan.Failed.IsGivenUp).Take(excess)]);
         foreach (var sequence in skipped)
         {
             _reasons?.Remove(sequence);
-            End(sequence);
             if (_skippedLetters++ == 0)
             {
                 LetterSkipped(Settings, sequence);

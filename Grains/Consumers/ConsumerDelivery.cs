@@ -25,12 +25,6 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>The largest message where a stream has no limit of its own: nats-server's default.</summary>
     private const int DefaultBurstBytes = 1024 * 1024;
 
-    /// <summary>
-    /// How many given-up messages (the newest) are remembered where acks remove nothing. They stay unacknowledged so that retention keeps them. There that
-    /// matters only if the retention changes later, and a client that never acknowledges must not fill the memory.
-    /// </summary>
-    private const int MaxGivenUp = 1000;
-
     /// <summary>How often to check whether unacknowledged messages have been deleted from the channel.</summary>
     private static readonly long TidyPause = TimeSpan.FromSeconds(1).Ticks;
 
@@ -102,7 +96,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         (_matches, _filter) = (start.Matches, start.Matches?.Filter);
         Settings = settings;
         NewestUntil = start.Newest?.Until ?? 0;
-        PassedTo = start.PassedTo;
+        (PassedTo, _forgottenTo) = (start.PassedTo, start.ForgottenTo);
         _selection = new WantedMessages(channel, start.Matches?.Filter, start.Matches, start.Newest);
         _reader = new RecordReader(channel.OpenScan());
         _number = number;
@@ -421,9 +415,9 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             // Messages that a reset skips in a work queue must stay, as must all before a future start sequence. This order of the entries ensures that even if
             // the leader is lost between them.
             var keepsSkipped = Channel.Stream?.Retention == StreamRetention.WorkQueue || after > Channel.LastSequence;
-            await MarkPassedAsync(number, keepsSkipped ? Math.Max(PassedTo, after) : PassedTo);
+            await MarkAsync(number, keepsSkipped ? Math.Max(PassedTo, after) : PassedTo, _forgottenTo);
             await Channel.ProposeAsync(new ChannelCommand { ResetConsumer = new ResetConsumer { Subscription = number, LastSent = after } });
-            await MarkPassedAsync(number, Math.Min(PassedTo, after));
+            await MarkAsync(number, Math.Min(PassedTo, after), Math.Min(_forgottenTo, after));
             RequireRunning();
         }
 
@@ -521,11 +515,11 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
         (_matches, _selection) = (matches, new WantedMessages(Channel, matches?.Filter, matches, newest));
     }
 
-    private async Task MarkPassedAsync(ulong number, ulong passedTo)
+    private async Task MarkAsync(ulong number, ulong passedTo, ulong forgottenTo)
     {
-        if (passedTo != PassedTo)
+        if ((passedTo, forgottenTo) != (PassedTo, _forgottenTo))
         {
-            PassedTo = passedTo;
+            (PassedTo, _forgottenTo) = (passedTo, forgottenTo);
             await LogRecordAsync(number);
         }
     }
@@ -533,7 +527,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
     /// <summary>Replaces the consumer's record in the log. On the executor, so that no record with earlier settings can follow a later one.</summary>
     private async Task LogRecordAsync(ulong number, long spare = 0)
     {
-        var record = ConsumerCodec.ToRecord(_loggedSettings ?? Settings, NewestUntil, PassedTo);
+        var record = ConsumerCodec.ToRecord(_loggedSettings ?? Settings, NewestUntil, PassedTo, _forgottenTo);
         var loggedTo = Jobs?.SaveUnsure(Settings.Name, record, spare) ?? 0;
         await Channel.ProposeAsync(new ChannelCommand { ChangeConsumer = new ChangeConsumer { Subscription = number, Consumer = record } });
         _unsureLoggedTo = loggedTo;
@@ -621,12 +615,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
             }
         }
 
-        // A stream that is being restored gets its retention only when it opens.
-        while (_plan.Failed.GivenUp.Count > MaxGivenUp && !Channel.RemovesAcknowledged && !HasDeadLetters && Channel.Stream?.Phase != StreamPhase.Restoring)
-        {
-            End(_plan.Failed.GivenUp.First());
-        }
-
+        ForgetIfDue();
         if (!_plan.HasRoom || (MayBeHeldUp && now >= _tidiesAt))
         {
             _gone.EndAll();
@@ -958,4 +947,7 @@ internal sealed record ConsumerStartState(ulong After, SubscriptionSnapshot? Sta
 {
     /// <inheritdoc cref="ConsumerDelivery.PassedTo"/>
     public ulong PassedTo { get; init; }
+
+    /// <summary>The last message that the consumer has given up and forgotten; 0 for none.</summary>
+    public ulong ForgottenTo { get; init; }
 }

@@ -24,6 +24,7 @@ internal static class SavedProgress
         {
             NewestUntil = record.Consumer.NewestUntil,
             PassedTo = record.Consumer.PassedTo,
+            ForgottenTo = record.Consumer.ForgottenTo,
             OrderBy = record.Consumer.OrderBy,
             DeadLettersChoice = record.Consumer.DeadLettersChoice,
         };
@@ -98,7 +99,8 @@ internal static class SavedProgress
                     .Select(static failed => new FailedMessage { Sequence = failed.Sequence, Deliveries = failed.Deliveries, Wait = failed.Wait }),
             },
             Activity = saved.Activity,
-            Consumer = ConsumerCodec.ToRecord(settings, Math.Min(marks.NewestUntil, last), Math.Min(marks.PassedTo, ConsumerPlan.MaxPosition)),
+            Consumer = ConsumerCodec.ToRecord(
+                settings, Math.Min(marks.NewestUntil, last), Math.Min(marks.PassedTo, ConsumerPlan.MaxPosition), Math.Min(marks.ForgottenTo, last)),
         };
     }
 

@@ -272,7 +272,8 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
 
         foreach (var need in FindNeeds(subject))
         {
-            if (need.Includes(sequence) && need != finished?.By && !(need.Subscription?.Consumer is not null && _doneJobs.Contains(sequence)))
+            if ((need.Includes(sequence) || sequence <= need.ForgottenTo) && need != finished?.By
+                && !(need.Subscription?.Consumer is not null && _doneJobs.Contains(sequence)))
             {
                 return false;
             }
@@ -486,6 +487,9 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         /// </summary>
         public bool MayOweBesideFilter => subscription is { Consumer: { OrderBy.Length: > 0 } or { DeadLetters.Length: > 0 } }
             && subscription.FirstUnacknowledged <= PassedTo;
+
+        /// <summary>Up to here a consumer no longer knows which messages it has given up, so all stay for it.</summary>
+        public ulong ForgottenTo => subscription?.Consumer?.ForgottenTo ?? 0;
 
         /// <summary>Up to here a consumer gets only the last message of each subject, and passes over the others.</summary>
         public ulong NewestUntil => subscription?.Consumer?.NewestUntil ?? 0;

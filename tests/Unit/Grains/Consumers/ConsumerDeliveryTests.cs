@@ -238,13 +238,14 @@ public sealed class ConsumerDeliveryTests
     {
         await using var fixture = await ConsumerFixture.StartAsync();
         var consumer = await fixture.CreateAsync(Puller with { MaxDeliveries = 1, MaxPending = 2000 });
-        await fixture.PublishAsync([.. Enumerable.Repeat("s.1", 1005)]);
-        await consumer.PullAsync(Order("inbox", batch: 1005));
-        await fixture.Inboxes["inbox"].ReceiveAsync(1005);
+        await fixture.PublishAsync([.. Enumerable.Repeat("s.1", 1250)]);
+        await consumer.PullAsync(Order("inbox", batch: 1250));
+        await fixture.Inboxes["inbox"].ReceiveAsync(1250);
         await ConsumerFixture.EndTurnAsync(consumer);
         fixture.Time.Advance(Puller.AckWait);
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).FirstGivenUp > 1);
         var figures = await consumer.InspectAsync();
-        Assert.Equal((0, 1005UL, 6UL), (figures.AckPendingCount, figures.LastDelivered, figures.FirstGivenUp));
+        Assert.Equal((0, 1250UL, 251UL), (figures.AckPendingCount, figures.LastDelivered, figures.FirstGivenUp));
     }
 
     [Fact]

@@ -97,6 +97,14 @@ internal sealed class ConsumerFixture : IAsyncDisposable, IPublishPort
         return (await Consumers.FindAsync(settings.Name))!;
     }
 
+    /// <summary>Updates the stream, and waits until its channel has the new settings.</summary>
+    public async Task ChangeAsync(Func<StreamSettings, StreamSettings> change)
+    {
+        var before = Channel.Stream!;
+        Assert.Null((await _host.UpdateStreamAsync(change(before))).Error);
+        await UntilAsync(() => Channel.QueryStreamAsync(stream => stream.Settings != before));
+    }
+
     /// <summary>Creates the stream <c>DEAD</c>, which takes dead letters and refuses them at its limits.</summary>
     public async Task<ChannelReplica> CreateDeadAsync(Func<StreamSettings, StreamSettings>? change = null)
     {

@@ -1,0 +1,79 @@
+using Bayou.Grains.Interfaces.Streams;
+using Bayou.Replication;
+
+namespace Bayou.Grains.Consumers;
+
+/// <summary>
+/// Where acks remove nothing, a consumer forgets the oldest messages that it has given up, since a client that never acknowledges must not fill the memory.
+/// In the log that looks like an ack. So a mark goes there first, up to which the stream keeps the consumer's messages if it gets interest retention later.
+/// </summary>
+internal sealed partial class ConsumerDelivery
+{
+    /// <summary>How many given-up messages (the newest) a consumer without dead letters remembers at least.</summary>
+    private const int MinRemembered = 1000;
+
+    /// <summary>Each mark is an entry of the log, so messages are forgotten in steps of at least this many.</summary>
+    private const int ForgettingStep = 250;
+
+    private ulong _forgottenTo;
+    private bool _isForgetting;
+
+    /// <summary>A stream that is being restored gets its retention only when it opens, and a reset is about to move the mark.</summary>
+    private bool MayForget => !Channel.RemovesAcknowledged && Channel.Stream?.Phase != StreamPhase.Restoring && !_isHeld && !IsStopped;
+
+    private void ForgetIfDue()
+    {
+        if (_plan.Failed.GivenUp.Count >= MinRemembered + ForgettingStep && !_isForgetting && !HasDeadLetters && MayForget)
+        {
+            _ = ForgetOldestAsync();
+        }
+    }
+
+    private async Task ForgetOldestAsync()
+    {
+        _isForgetting = true;
+        try
+        {
+            if (await TryForgetAsync([.. _plan.Failed.GivenUp.SkipLast(MinRemembered)]) is not [])
+            {
+                // More may have been given up meanwhile.
+                Wake();
+            }
+        }
+        catch (Exception exception)
+        {
+            // No caller awaits this task, so its failure is reported here.
+            OnFailed(exception);
+        }
+
+        _isForgetting = false;
+    }
+
+    /// <summary>Forgets given-up messages, in ascending order, once the log has a mark behind them. Returns those that it has forgotten.</summary>
+    private async Task<List<ulong>> TryForgetAsync(List<ulong> sequences)
+    {
+        var plan = _plan;
+        if (sequences.Count == 0 || !MayForget)
+        {
+            return [];
+        }
+
+        _forgottenTo = Math.Max(_forgottenTo, sequences[^1]);
+        try
+        {
+            if (_number is { } number)
+            {
+                await LogRecordAsync(number);
+            }
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // They stay given up, for a later turn or the next leader.
+            return [];
+        }
+
+        var forgotten = MayForget && plan == _plan ? sequences.FindAll(plan.Failed.IsGivenUp) : [];
+        forgotten.ForEach(End);
+        return forgotten;
+    }
+}
