@@ -246,14 +246,15 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
                 return false;
             }
 
-            var outcome = Publisher.Publish(new PublishedMessage
+            var delivery = new PublishedMessage
             {
                 Subject = _inbox,
                 StoredSubject = _subjects.Of(message),
                 ReplyTo = reply,
                 Headers = HeadersOf(headers.Bytes, payload.Bytes.Length, numbers.PinId),
                 Payload = _config.HeadersOnly ? [] : payload.Bytes,
-            });
+            };
+            var outcome = Publisher.Publish(delivery);
             if (outcome.ReceiverCount == 0)
             {
                 return false;
@@ -261,7 +262,7 @@ internal sealed class JetStreamReceivers(SubjectRouter router, StoredMessages st
 
             _mostPending = outcome.MostPending ?? _mostPending;
             _unaskedCount++;
-            _unanswered += headers.Bytes.Length + payload.Bytes.Length;
+            _unanswered += _inbox.Length + reply.Length + delivery.Headers.Length + delivery.Payload.Length;
             return true;
         }
 

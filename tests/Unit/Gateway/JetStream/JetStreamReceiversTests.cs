@@ -90,6 +90,21 @@ public sealed class JetStreamReceiversTests
         await flushing;
     }
 
+    [Fact]
+    public void FlowControl_HoldsBackEmptyMessagesToo()
+    {
+        var address = new string('d', 1000);
+        using var elsewhere = new FakeRoute(_router, maxPendingBytes: 64 << 20).As("N1");
+        elsewhere.Want(address);
+        var writer = Open(address, hasFlowControl: true);
+
+        // The delivery subjects alone stay below the window of 2 MiB.
+        Assert.All(Enumerable.Range(0, 2090), _ => Assert.True(TryWrite(writer, payload: "")));
+
+        Assert.False(writer.FlushAsync().AsTask().IsCompleted);
+        writer.StopWaiting();
+    }
+
     /// <summary>Earlier versions took flow control without heartbeats, where nothing repeats a request that is lost.</summary>
     [Theory]
     [InlineData(1)]
