@@ -30,17 +30,17 @@ internal static class ChannelDuties
     public static bool IsOwed(SubscriptionState state, ulong lastSequence, long now) => state.Consumer is { } consumer
         && (consumer.InactiveThreshold > 0
             || consumer.PausedUntil > now
-            || MayGiveUp(state)
+            || HasUnfinished(state)
             || (consumer.Address.Length > 0 && (consumer.IsVolatile || consumer.Heartbeat > 0 || state.FirstUnacknowledged <= lastSequence)));
 
     /// <summary>Whether a consumer's delivery must run on every leader: it is owed something, will be with the next message, or has delays to save.</summary>
     public static bool RunsUnasked(SubscriptionState state) =>
-        state.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 } or { PausedUntil: > 0 } || MayGiveUp(state)
+        state.Consumer is { Address.Length: > 0 } or { InactiveThreshold: > 0 } or { PausedUntil: > 0 } || HasUnfinished(state)
         || state.Waits?.Values.Any(static wait => !wait.IsSaved) == true;
 
-    /// <summary>A message that uses up its last ack wait is announced, and a dead letter is stored or deleted, whether or not a client pulls.</summary>
-    private static bool MayGiveUp(SubscriptionState state) =>
-        state is { Consumer.MaxDeliveries: > 0, Pending.IsEmpty: false } or { Consumer.DeadLetters.Length: > 0, Failed.Count: > 0 }
+    /// <summary>An ack wait runs, the end of the last one is announced, and a dead letter is stored or deleted, whether or not a client pulls.</summary>
+    private static bool HasUnfinished(SubscriptionState state) =>
+        state is { Pending.IsEmpty: false } or { Consumer.DeadLetters.Length: > 0, Failed.Count: > 0 }
         || state.Resent.Any(static letter => letter.Stage == ResentStage.Finished);
 
     /// <summary>Whether messages may expire by time, or a lost leader may have left messages that are over a limit or acknowledged.</summary>

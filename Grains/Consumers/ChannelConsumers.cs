@@ -65,11 +65,11 @@ internal sealed partial class ChannelConsumers(
 
     private DeliveryTable<string, ConsumerDelivery> Table => _table ?? LazyInitializer.EnsureInitialized(ref _table, () => new(OpenAsync));
 
-    /// <summary>Resumes the consumers that work without a request.</summary>
+    /// <summary>Resumes the consumers that work without a request. Those that push come first, since no pull would start them sooner.</summary>
     public async Task ResumeAsync()
     {
-        foreach (var name in await channel.QueryAsync(
-            static machine => machine.Consumers.Where(ChannelDuties.RunsUnasked).Select(static consumer => consumer.DurableName).ToList()))
+        foreach (var name in await channel.QueryAsync(static machine => machine.Consumers.Where(ChannelDuties.RunsUnasked)
+            .OrderBy(static consumer => consumer.Consumer!.Address.Length == 0).Select(static consumer => consumer.DurableName).ToList()))
         {
             await ResumeAsync(name);
         }
@@ -619,20 +619,50 @@ internal sealed partial class ChannelConsumers(
 
         if (restarts)
         {
-            var isLogWhole = await delivery.HandOverAsync(settings);
+            delivery = await RestartAsync(delivery, settings, taken);
+        }
+        else
+        {
+            NoteVolatility(delivery, settings);
+            delivery.Resume(settings);
+        }
+
+        return new ConsumerChange(ConsumerOutcome.Done, await delivery.InspectAsync());
+    }
+
+    /// <summary>Replaces a delivery by one that starts from the log. Waiting pulls move over: some clients stall if they hear of a new leader.</summary>
+    private async Task<ConsumerDelivery> RestartAsync(ConsumerDelivery former, ConsumerSettings settings, List<ulong> takenJobs)
+    {
+        var pulls = new Queue<PullOrder>();
+        try
+        {
+            var isLogWhole = await former.HandOverAsync(settings, pulls);
             Table.Remove(settings.Name);
-            delivery = await FindAsync(settings.Name) ?? throw ProposalQueue.NotLeader(leader: null);
+            var delivery = await FindAsync(settings.Name) ?? throw ProposalQueue.NotLeader(leader: null);
             if (isLogWhole)
             {
                 delivery.TrustLog();
             }
 
-            delivery.QueueTakenJobs(taken);
-        }
+            delivery.QueueTakenJobs(takenJobs);
+            NoteVolatility(delivery, settings);
+            delivery.Resume(settings);
+            for (; pulls.TryPeek(out var pull); pulls.Dequeue())
+            {
+                await delivery.PullAsync(pull);
+            }
 
-        NoteVolatility(delivery, settings);
-        delivery.Resume(settings);
-        return new ConsumerChange(ConsumerOutcome.Done, await delivery.InspectAsync());
+            return delivery;
+        }
+        finally
+        {
+            // Pulls are left only after a failure.
+            foreach (var writer in pulls.Select(pull => port.Open(channel.Name, settings, pull.Inbox)))
+            {
+                writer.Tell(ReceiverNotice.LeadershipChange);
+                await writer.FlushAsync();
+            }
+        }
     }
 
     /// <summary>Takes no jobs if a server is too old for that. It comes before the change of the filter, which a repeated request would find done.</summary>

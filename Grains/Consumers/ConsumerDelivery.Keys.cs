@@ -40,8 +40,10 @@ internal sealed partial class ConsumerDelivery
         _order is { } order && (order.ShouldSettle || IsSettling || order.TryPeekReady(out _) || (!order.IsFull && order.TryFindInherited(0, out _)));
 
     /// <summary>Ends the delivery, so that one with other settings goes on from the log. Completes when the log has all that this one knows.</summary>
+    /// <param name="settings">The other settings.</param>
+    /// <param name="pulls">Gets the waiting pull requests, which the caller must pass on or answer, also after a failure.</param>
     /// <returns>Whether the log names each pending message that was ever sent, so that the next delivery may <see cref="TrustLog"/>.</returns>
-    public async Task<bool> HandOverAsync(ConsumerSettings settings)
+    public async Task<bool> HandOverAsync(ConsumerSettings settings, Queue<PullOrder> pulls)
     {
         var isLogWhole = await Executor.RunAsync(async () =>
         {
@@ -52,7 +54,11 @@ internal sealed partial class ConsumerDelivery
             _plan.FindUnacknowledged(sequence => settings.OrderBy.Length > 0 && _plan.DeliveriesOf(sequence) > 1).ForEach(_plan.Failed.NoteSent);
             return _order is { } order && (_trustsLog || !order.TryFindInherited(0, out _)) && Progress is { } progress && await progress.ReportAsync();
         });
-        await LeaveAsync();
+        await Executor.RunAsync(() =>
+        {
+            _receivers.HandOver(pulls, Now, _plan);
+            return EndInOrderAsync();
+        });
         return isLogWhole;
     }
 

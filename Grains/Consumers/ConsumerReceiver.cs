@@ -72,6 +72,14 @@ internal sealed class ConsumerReceiver
     /// <summary>Whether the request got its full batch of messages without using up its byte limit.</summary>
     public bool HasBytesLeft => Rest == 0 && _restBytes > 0;
 
+    /// <summary>The rest of the pull request, as a request that comes now.</summary>
+    public PullOrder RestOfOrder(long now) => Order! with
+    {
+        Batch = Rest,
+        MaxBytes = _restBytes ?? 0,
+        Expires = HasDeadline && !IsHasty ? TimeSpan.FromTicks(Math.Max(1, ExpiresAt - now)) : TimeSpan.Zero,
+    };
+
     public bool HasRoomFor(in Record message, in DeliveryNumbers numbers) => _restBytes is not { } rest || Writer.SizeOf(message, numbers) <= rest;
 
     /// <summary>Writes a message to the receiver; false if its inbox has no subscriber any more.</summary>

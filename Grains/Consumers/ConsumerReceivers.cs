@@ -283,6 +283,24 @@ internal sealed class ConsumerReceivers(
         }
     }
 
+    /// <summary>Removes the pull requests without telling their clients, and adds what is left of each to a queue, for another delivery.</summary>
+    public void HandOver(Queue<PullOrder> rests, long now, ConsumerPlan plan)
+    {
+        foreach (var request in _free.Concat(_busy).Concat(_absent).Where(static receiver => receiver.Order is not null).ToList())
+        {
+            rests.Enqueue(request.RestOfOrder(now));
+
+            // The next delivery begins a new pause between heartbeats, and clients give up after two pauses.
+            if (request.Order!.Heartbeat > TimeSpan.Zero)
+            {
+                request.Beat(plan.Deliveries, plan.LastSent, now);
+            }
+
+            Leave(request);
+            Finish(request);
+        }
+    }
+
     private bool IsWantedMore(ulong available, long now)
     {
         LookAtAll(now);

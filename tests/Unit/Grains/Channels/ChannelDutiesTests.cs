@@ -28,7 +28,8 @@ public sealed class ChannelDutiesTests
 
     [Theory]
     [InlineData("pull", 0, 0, false)]
-    [InlineData("pull", 2, 1, false)]
+    [InlineData("pull", 2, 1, true)]
+    [InlineData("pull", 1, 1, false)]
     [InlineData("push", 1, 1, true)]
     [InlineData("push", 2, 1, true)]
     [InlineData("push", 2, 2, false)]
@@ -51,7 +52,7 @@ public sealed class ChannelDutiesTests
     [InlineData(1, true)]
     public void WorkQueue_NeedsALeaderForAJobThatIsAcknowledgedAndStillThere(ulong acknowledged, bool isOwed)
     {
-        using var stream = With(Consumers["pull"], sent: 2, acknowledged);
+        using var stream = With(Consumers["pull"], sent: acknowledged, acknowledged);
         Assert.Equal(isOwed, AreOwed(stream, Plain with { Retention = StreamRetention.WorkQueue }));
     }
 

@@ -236,7 +236,7 @@ public sealed class OrderedConsumerTests
 
     [Theory]
     [InlineData(StreamRetention.Interest, "s.b", "no longer matches")]
-    [InlineData(StreamRetention.Limits, "s.a", "newer messages")]
+    [InlineData(StreamRetention.Limits, "s.a", "newer message")]
     public async Task LetterWhoseCopyWouldBeLostOrHideAnother_IsNotSentAgain(StreamRetention retention, string filter, string reason)
     {
         await using var fixture = await ConsumerFixture.StartAsync(retention);
@@ -636,6 +636,47 @@ public sealed class OrderedConsumerTests
         var letter = new DeadLetterHeaders("S", "c", 1, 1, 1, IsTerminated: true, Detail: null).AddTo(SenderHeader.OfServer.Block, "id");
         Assert.True(HeaderBlock.Find(letter, "Bayou-Sender"u8).IsEmpty);
         Assert.False(HeaderBlock.Find(letter, "Unverified-Bayou-Sender"u8).IsEmpty);
+    }
+
+    [Fact]
+    public async Task WaitingPull_GoesOnWithWhatIsLeftOfIt_WhenItsConsumerGetsLetters()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var puller = Plain with { Address = "", AckWait = TimeSpan.FromDays(1) };
+        var consumer = await fixture.CreateAsync(puller);
+        await fixture.PublishAsync("s.a");
+        await consumer.PullAsync(new PullOrder("to", 3, MaxBytes: 0, TimeSpan.FromSeconds(30), HasToWait: true, Heartbeat: TimeSpan.Zero));
+        await ReceiveAsync(fixture, 1);
+        await ConsumerFixture.EndTurnAsync(consumer);
+        fixture.Time.Advance(TimeSpan.FromSeconds(20));
+
+        var changed = await fixture.Consumers.PutAsync(puller with { DeadLetters = "DEAD", Config = [1] }, ConsumerIntent.Update);
+        Assert.Equal(1, changed.Consumer!.WaitingCount);
+        await fixture.PublishAsync("s.b");
+        await ReceiveAsync(fixture, 1, 2);
+        await ConsumerFixture.EndTurnAsync((await fixture.Consumers.FindAsync("c"))!);
+        fixture.Time.Advance(TimeSpan.FromSeconds(10));
+
+        Assert.Equal(new Arrival(0, 0, ReceiverNotice.Expired, PendingMessages: 1), (await ReceiveAsync(fixture, 1, 2, 0))[^1]);
+    }
+
+    [Fact]
+    public async Task AckWait_BeginsAgainWithTheLeader_AndNotWithTheFirstPull()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var consumer = await fixture.CreateAsync(Plain with { Address = "", AckWait = TimeSpan.FromSeconds(4) });
+        await fixture.PublishAsync("s.a");
+        var order = new PullOrder("to", 1, MaxBytes: 0, Expires: TimeSpan.Zero, HasToWait: false, Heartbeat: TimeSpan.Zero);
+        await consumer.PullAsync(order);
+        await ReceiveAsync(fixture, 1);
+        await AckAsync(consumer);
+
+        await fixture.LeadAsync();
+        await fixture.Consumers.ResumeAsync();
+        fixture.Time.Advance(TimeSpan.FromSeconds(4));
+        await (await fixture.Consumers.FindAsync("c"))!.PullAsync(order);
+
+        await ReceiveAsync(fixture, 1, 1);
     }
 
     [Fact]
