@@ -70,6 +70,9 @@ public sealed record DeadLetterHeaders(string Stream, string Consumer, ulong Seq
     /// <summary>The same in a work queue, where it is for the consumer that has its subject. Copies of it in other streams lack the reserved id.</summary>
     public static bool IsResentJob(in Record message) => IsReserved(message.MessageId) && SaysResent(message);
 
+    /// <summary>Whether a consumer has to skip a message, since it is a letter that was sent again for another.</summary>
+    public static bool IsResentForAnother(in Record message, string consumer) => IsResent(message) && Encoding.UTF8.GetString(message.ReplyTo) != consumer;
+
     /// <summary>The headers of the letter. Those that the original's stream has acted on are left out, or the next stream would act on them too.</summary>
     /// <remarks>The owner of a consumer chooses where its letters go, so the original's sender is not vouched for.</remarks>
     public byte[] AddTo(ReadOnlySpan<byte> original, string id)

@@ -10,7 +10,7 @@ public static class LetterStreams
     {
         null => "there is no such stream",
         _ when ServerStreams.IsOwn(stream.Name) => "it belongs to the server",
-        _ when Array.Exists(stream.Subjects, IsOfBucket) => "it is a bucket",
+        _ when IsBucket(stream) => "it is a bucket",
         { Mirror: not null } => "it is a mirror",
         { IsCounter: true } => "it holds counters",
         { IsSealed: true } => "it is sealed",
@@ -19,6 +19,7 @@ public static class LetterStreams
         _ => null,
     };
 
-    private static bool IsOfBucket(string subject) =>
-        subject.StartsWith("$KV.", StringComparison.Ordinal) || subject.StartsWith("$O.", StringComparison.Ordinal);
+    /// <summary>Whether a stream holds keys and values, or objects.</summary>
+    public static bool IsBucket(StreamSettings stream) => Array.Exists(
+        stream.Subjects, static subject => subject.StartsWith("$KV.", StringComparison.Ordinal) || subject.StartsWith("$O.", StringComparison.Ordinal));
 }

@@ -821,7 +821,7 @@ internal sealed partial class ChannelConsumers(
         var after = settings.Start switch
         {
             ConsumerStart.New => last,
-            ConsumerStart.Last => Math.Max(1, FindLastDue(newest!.Sequences)) - 1,
+            ConsumerStart.Last => StartBeforeCopies(FindLastDue(newest!.Sequences), settings.Name, matches),
             ConsumerStart.LastPerSubject when channel.Stream?.MaxMessagesPerSubject == 1 => 0UL,
             ConsumerStart.LastPerSubject => Math.Max(1, newest?.Sequences is [var oldest, ..] ? oldest : last) - 1,
             ConsumerStart.Time => channel.TryFindByTime(settings.StartTime, out var found) ? FirstMatch(found) - 1 : last,
@@ -839,6 +839,38 @@ internal sealed partial class ChannelConsumers(
         using var reader = new RecordReader(channel.OpenReader());
         var mayDelay = channel.Stream is { AllowsSchedules: true } or { Mirror: not null } or { Sources: not [] };
         return Array.FindLast(sequences, sequence => !(mayDelay && reader.TryRead(sequence, out var record) && MessageSchedule.IsDelayed(record)));
+    }
+
+    /// <summary>
+    /// The position before a consumer's last message. If that is a letter that was sent again for another, the last other message takes its place. Where there
+    /// is none, the consumer begins behind the letters.
+    /// </summary>
+    private ulong StartBeforeCopies(ulong last, string consumer, MatchCount? matches)
+    {
+        using var reader = new RecordReader(channel.OpenReader());
+        for (var sequence = last; sequence > 0; sequence = FindBefore(sequence))
+        {
+            if (!channel.IsDeleted(sequence) && !(reader.TryRead(sequence, out var record) && DeadLetterHeaders.IsResentForAnother(record, consumer)))
+            {
+                return sequence - 1;
+            }
+        }
+
+        return last;
+
+        // Messages can be listed only forwards, so this is a binary search. 0 if no earlier message matches.
+        ulong FindBefore(ulong sequence)
+        {
+            var (found, beyond) = (0UL, sequence);
+            while (beyond - found > 1)
+            {
+                var middle = found + ((beyond - found) / 2);
+                var next = matches?.Next(Math.Max(middle, channel.FirstSequence)) ?? channel.NextHeld(middle);
+                (found, beyond) = next < sequence ? (middle, beyond) : (found, middle);
+            }
+
+            return found;
+        }
     }
 
     private async Task<NewestMessages> NewestAsync(ConsumerSettings settings, ulong until) =>

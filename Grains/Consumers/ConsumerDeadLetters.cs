@@ -98,7 +98,7 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
     public async Task<(ulong Sequence, string? Refusal)> ResendAsync(ConsumerSettings consumer, StoredMessage letter, Func<ulong, bool> isUnfinished)
     {
         var subject = letter.EncodeSubject();
-        if (await FindObstacleToCopyAsync(consumer, subject) is { } obstacle)
+        if (await FindObstacleToCopyAsync(consumer, subject, OriginOf(letter)!) is { } obstacle)
         {
             return (0, obstacle);
         }
@@ -240,22 +240,23 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
 
     private StreamSettings? FindBeside(ConsumerSettings consumer, string name) => findStream(ChannelKey.Parse(consumer.Stream).Beside(name).ToString());
 
-    private async Task<string?> FindObstacleToCopyAsync(ConsumerSettings consumer, byte[] subject)
+    private async Task<string?> FindObstacleToCopyAsync(ConsumerSettings consumer, byte[] subject, DeadLetterHeaders origin)
     {
-        if (channel.Stream?.Allows(StreamUse.Store) == false)
+        const string Gone = "its original is gone or released for removal, and";
+        return channel.Stream switch
         {
-            return $"its stream is {channel.Stream.Phase.Describe()}";
-        }
-
-        if (channel.Stream is not { Mirror: null, IsCounter: false } stream || stream is { MaxMessagesPerSubject: > 0, DiscardsNewPerSubject: false }
-            || (stream.Retention == StreamRetention.Limits && await HasNewerAsync(subject)))
-        {
-            return "its original is gone or released for removal, and a copy could displace or contradict newer messages of this stream";
-        }
-
-        return SubjectFilter.Of(consumer.Filters)?.Matches(subject) == false
-            ? "its original is gone or released for removal, and the consumer's filter no longer matches its subject"
-            : null;
+            null => $"{Gone} its channel is no stream",
+            var stream when !stream.Allows(StreamUse.Store) => $"its stream is {stream.Phase.Describe()}",
+            { Mirror: not null } => $"{Gone} a mirror takes messages only from its origin",
+            { IsCounter: true } => $"{Gone} a stream of counters takes no copy",
+            var stream when LetterStreams.IsBucket(stream) => $"{Gone} a copy could bring back what was replaced or deleted in this bucket",
+            _ when SubjectFilter.Of(consumer.Filters)?.Matches(subject) == false => $"{Gone} the consumer's filter no longer matches its subject",
+            { Retention: StreamRetention.Limits } when await HasNewerAsync(subject, origin) => $"{Gone} its subject has got a newer message",
+            { MaxMessagesPerSubject: > 0 and var most, DiscardsNewPerSubject: false }
+                when await channel.QueryStreamAsync(tail => tail.Subjects.CountOf(subject)) >= most =>
+                "its subject has max_msgs_per_subject messages, and a copy would push out the oldest",
+            _ => null,
+        };
     }
 
     /// <summary>Whether the stream would drop its oldest message for a new one of about this size.</summary>
@@ -287,12 +288,21 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         return false;
     }
 
-    /// <summary>Whether the last message of a subject is any other than a letter that was sent again.</summary>
-    private async Task<bool> HasNewerAsync(byte[] subject)
+    /// <summary>
+    /// Whether a subject has got a message since the original of a letter, other than letters that were sent again. Those can be thousands, so this reads
+    /// only the next and the newest message.
+    /// </summary>
+    private async Task<bool> HasNewerAsync(byte[] subject, DeadLetterHeaders origin)
     {
-        var newest = await channel.QueryStreamAsync(tail => tail.Subjects.TryFindNewest(subject, out var sequence, out _) ? sequence : 0);
+        var (next, newest) = await channel.QueryStreamAsync(tail => (
+            tail.Subjects.TryFindNext(new SubjectFilter(subject), origin.Sequence, out var after) ? after : 0,
+            tail.Subjects.TryFindNewest(subject, out var last, out _) ? last : 0));
         using var reader = new RecordReader(channel.OpenReader());
-        return newest > 0 && !(reader.TryRead(newest, out var message) && DeadLetterHeaders.IsResent(message));
+        return IsNewer(next) || IsNewer(newest);
+
+        // The time counts too, since a stream that was made again numbers its messages from the start.
+        bool IsNewer(ulong sequence) => sequence > 0 && reader.TryRead(sequence, out var message) && !DeadLetterHeaders.IsResent(message)
+            && (sequence > origin.Sequence || message.Timestamp > origin.Timestamp);
     }
 
     private string? Add(RecordBatchBuilder builder, StreamSettings target, ConsumerSettings consumer, DeadLetter letter, in Record original, string origin)
@@ -313,6 +323,12 @@ internal sealed class ConsumerDeadLetters(ChannelReplica channel, IPublishPort p
         if (fault != RecordFault.None)
         {
             return fault.Describe();
+        }
+
+        // A stream that discards old messages would drop all other letters for this one.
+        if (target is { MaxBytes: > 0, DiscardsNew: false } && Accounting.SizeOf(copy) > target.MaxBytes)
+        {
+            return $"the letter takes {Accounting.SizeOf(copy)} bytes in its stream, more than max_bytes";
         }
 
         builder.Add(copy);

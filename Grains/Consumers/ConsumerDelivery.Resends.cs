@@ -67,6 +67,11 @@ internal sealed partial class ConsumerDelivery
             return RefuseResend("its job is still in the queue, and the consumer's filter no longer matches its subject");
         }
 
+        if (WillPassOver(origin))
+        {
+            return RefuseResend("its original is still in the stream, and the consumer's filter or deliver policy leaves it out");
+        }
+
         var acks = _earlyAcks = [];
         var (sequence, refusal) = (origin.Sequence, (string?)null);
         if (!await ReviveAsync(origin.Sequence, origin.Timestamp))
@@ -98,6 +103,12 @@ internal sealed partial class ConsumerDelivery
         await logged;
         return new ConsumerChange(ConsumerOutcome.Done) { DeletesLetter = true };
     }
+
+    /// <summary>Whether the original of a letter lies ahead of the consumer, which was made again or reset since, and will not be delivered.</summary>
+    private bool WillPassOver(DeadLetterHeaders origin) =>
+        origin.Sequence > _plan.LastSent && origin.Sequence <= Channel.LastSequence
+        && TryRead(_reader, origin.Sequence, out var original) && original.Timestamp == origin.Timestamp
+        && !_selection.TryFindNext(origin.Sequence - 1, origin.Sequence, out _);
 
     private void ResumeResent(SubscriptionSnapshot? state)
     {

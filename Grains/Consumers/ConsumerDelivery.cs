@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Text;
 using Bayou.Grains.Channels;
 using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Interfaces.Messages;
@@ -767,7 +766,7 @@ internal sealed partial class ConsumerDelivery : DeliveryPump, IDisposable
 
     private bool IsWithheld(in Record record) => Channel.HasExpired(record.Headers, record.Timestamp)
         || (MessageSchedule.IsDelayed(record) && !(_feedsCopy ??= Settings.FeedsCopy()))
-        || (DeadLetterHeaders.IsResent(record) && Encoding.UTF8.GetString(record.ReplyTo) != Settings.Name);
+        || DeadLetterHeaders.IsResentForAnother(record, Settings.Name);
 
     /// <summary>Gives a message to the next receiver that has room; false if there is no such receiver, or if the pace holds it back.</summary>
     private bool TryWrite(ulong sequence, long now, ref int bytes)

@@ -112,11 +112,12 @@ internal static class ConsumerFindings
             "maximum messages per subject exceeded" => "max_msgs_per_subject",
             "message size exceeds maximum allowed" => "max_msg_size",
             _ when refusal.EndsWith("max_msg_size", StringComparison.Ordinal) => "max_msg_size",
+            _ when refusal.EndsWith("max_bytes", StringComparison.Ordinal) => "max_bytes",
             _ => null,
         };
         return stream is null ? $"Create that stream, move it here if it is in another region, {OrOther}"
             : limit is null || stream.ReadConfig()?[limit] is not { } value ? $"Change that stream, {OrOther}"
-            : $"Raise {limit} of {stream.Stream} (now {value}){(limit == "max_msg_size" ? "" : ", or remove messages there")}.";
+            : $"Raise {limit} of {stream.Stream} (now {value}){(refusal.StartsWith("maximum", StringComparison.Ordinal) ? ", or remove messages there" : "")}.";
     }
 
     private static string Messages(long count) => ConfigChanges.Count(count, "message");

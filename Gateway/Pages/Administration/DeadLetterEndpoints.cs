@@ -97,7 +97,7 @@ internal sealed class DeadLetterEndpoints(JetStreamCalls jetStream, IMessageAdmi
         {
             // Later letters may be of the same key, so only the operator can let them go ahead.
             throw new AdminRefusedException(
-                AdminOutcome.Refused, $"Dead letter {sequence} stays: {refusal}. The {count} before it are done. To go on without it, drop it or name others.");
+                AdminOutcome.Refused, $"Dead letter {sequence} stays: {refusal}. The {count} before it are done. To go on without it, name the others.");
         }
 
         if (!keepsLetters && !settlement.IsDeletedLater)

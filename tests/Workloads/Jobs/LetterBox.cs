@@ -54,7 +54,7 @@ internal sealed class LetterBox
         }
 
         var (state, size) = (box.Info["state"]!, job.Message.Payload.Length + Overhead);
-        return (string?)config["retention"] == "interest" || Exceeds("max_msg_size", size) || ((string?)config["discard"] == "new"
+        return (string?)config["retention"] == "interest" || Exceeds("max_msg_size", size) || Exceeds("max_bytes", size) || ((string?)config["discard"] == "new"
             && (Exceeds("max_msgs", (long)state["messages"]! + 1) || Exceeds("max_bytes", (long)state["bytes"]! + size)
                 || Exceeds("max_msgs_per_subject", box.Messages.Count(letter => letter.Subject == job.Message.Subject) + 1)));
 
