@@ -494,6 +494,12 @@ internal sealed class ConsumerPlan : IDeliveryProgress
             return;
         }
 
+        // A late nak for an earlier delivery would give the key to a third worker while the second has it, or have it given up.
+        if (sent.Number > 0 && ack.Deliveries > 0 && ack.Deliveries < sent.Deliveries && _settings.OrderBy is not ("" or ConsumerSettings.NoLongerOrdered))
+        {
+            return;
+        }
+
         if (_again.Contains(PlaceOf(ack.Sequence, sent)))
         {
             if (ack.Delay <= TimeSpan.Zero)

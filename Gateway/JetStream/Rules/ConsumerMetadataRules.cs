@@ -63,9 +63,13 @@ internal static class ConsumerMetadataRules
         var policy = policies[pattern];
         var metadata = config.Metadata?.ToDictionary(StringComparer.Ordinal) ?? new(StringComparer.Ordinal);
         Fill(OrderBy, policy.OrderBy);
-        Fill(MaxHeld, policy.MaxHeld?.ToString(CultureInfo.InvariantCulture));
         Fill(DeadLetters, policy.DeadLetters == stream ? null : policy.DeadLetters);
-        Fill(OnDeadLetter, policy.KeyWaits ? "wait" : null);
+
+        // A client that declines the order or the letters gets no key that needs them, or its configuration would be refused for another consumer.
+        var soFar = config with { Metadata = metadata };
+        var isOrdered = OrderOf(soFar) != "";
+        Fill(MaxHeld, isOrdered ? policy.MaxHeld?.ToString(CultureInfo.InvariantCulture) : null);
+        Fill(OnDeadLetter, policy.KeyWaits && isOrdered && DeadLettersOf(soFar) != "" ? "wait" : null);
         return config with { Metadata = metadata };
 
         void Fill(string key, string? value)

@@ -40,6 +40,18 @@ internal sealed class Crew
             _keys.Remove(OnDeadLetter);
         }
 
+        IsOrdered = Key(OrderBy) is not (null or "off");
+        if (policy is not null && !(IsOrdered && HasLetters))
+        {
+            // Nor does it give the keys that need what the client has declined.
+            _keys.Remove(OnDeadLetter);
+        }
+
+        if (policy is not null && !IsOrdered)
+        {
+            _keys.Remove(MaxHeld);
+        }
+
         Config = new JsonObject
         {
             ["durable_name"] = name,
@@ -61,7 +73,6 @@ internal sealed class Crew
         }
 
         HasLettersByPolicy = HasLetters && !own.ContainsKey(DeadLetters);
-        IsOrdered = Key(OrderBy) is not (null or "off");
         MayWait = IsOrdered && HasLetters && Key(OnDeadLetter) == "wait";
     }
 

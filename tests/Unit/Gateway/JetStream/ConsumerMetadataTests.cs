@@ -11,7 +11,7 @@ public sealed class ConsumerMetadataTests
     private static readonly Dictionary<string, ConsumerPolicy> Policies = new(StringComparer.Ordinal)
     {
         ["*.*"] = new() { DeadLetters = "DEAD" },
-        ["ORDERS.*"] = new() { OrderBy = "subject", DeadLetters = "DEAD", KeyWaits = true },
+        ["ORDERS.*"] = new() { OrderBy = "subject", MaxHeld = 5, DeadLetters = "DEAD", KeyWaits = true },
     };
 
     [Theory]
@@ -77,6 +77,9 @@ public sealed class ConsumerMetadataTests
         var config = ConsumerMetadataRules.Complete(new() { Config = Config(metadata) }, current: null, stream, Policies);
         var settings = SettingsCodec.ToSettings(config, "c", stream, created: 1);
         Assert.Equal((orderBy, letters, waits), (settings.OrderBy, settings.DeadLetters, settings.KeyWaits));
+
+        // A client may copy the configuration for another consumer.
+        Assert.Null(ConsumerMetadataRules.FindMistake(config, config, current: null, stream));
     }
 
     [Fact]

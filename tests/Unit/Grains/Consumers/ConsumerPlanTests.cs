@@ -289,6 +289,21 @@ public sealed class ConsumerPlanTests
         Assert.Null(plan.FindDelivery(1, 7 * Second));
     }
 
+    /// <summary>Without an order it does, as in nats-server.</summary>
+    [Theory]
+    [InlineData("subject", 1UL, false)]
+    [InlineData("subject", 2UL, true)]
+    [InlineData("", 1UL, true)]
+    public void LateNak_TakesNoKeyFromTheNextWorker(string orderBy, ulong refused, bool isDue)
+    {
+        var plan = PlanWith(Settings with { OrderBy = orderBy }, sent: 1);
+        plan.Expire(5 * Second);
+        plan.Send(1, 5 * Second);
+        plan.Take(new ConsumerAck(1, AckMeaning.Again, Deliveries: refused), 6 * Second);
+        plan.Expire(6 * Second);
+        Assert.Equal((isDue, isDue ? 2U : 1U), (plan.TryPeekAgain(out _), plan.Failed.CountOf(1)));
+    }
+
     private static ConsumerPlan PlanWith(ConsumerSettings settings, ulong sent)
     {
         var plan = new ConsumerPlan(settings, state: null, startAfter: 0, now: 0);
