@@ -65,11 +65,11 @@ internal sealed partial class ChannelConsumers(
 
     private DeliveryTable<string, ConsumerDelivery> Table => _table ?? LazyInitializer.EnsureInitialized(ref _table, () => new(OpenAsync));
 
-    /// <summary>Resumes the consumers that work without a request.</summary>
+    /// <summary>Resumes the consumers that work without a request. Those that push come first, since no pull would start them sooner.</summary>
     public async Task ResumeAsync()
     {
-        foreach (var name in await channel.QueryAsync(
-            static machine => machine.Consumers.Where(ChannelDuties.RunsUnasked).Select(static consumer => consumer.DurableName).ToList()))
+        foreach (var name in await channel.QueryAsync(static machine => machine.Consumers.Where(ChannelDuties.RunsUnasked)
+            .OrderBy(static consumer => consumer.Consumer!.Address.Length == 0).Select(static consumer => consumer.DurableName).ToList()))
         {
             await ResumeAsync(name);
         }
@@ -619,20 +619,50 @@ internal sealed partial class ChannelConsumers(
 
         if (restarts)
         {
-            var isLogWhole = await delivery.HandOverAsync(settings);
+            delivery = await RestartAsync(delivery, settings, taken);
+        }
+        else
+        {
+            NoteVolatility(delivery, settings);
+            delivery.Resume(settings);
+        }
+
+        return new ConsumerChange(ConsumerOutcome.Done, await delivery.InspectAsync());
+    }
+
+    /// <summary>Replaces a delivery by one that starts from the log. Waiting pulls move over: some clients stall if they hear of a new leader.</summary>
+    private async Task<ConsumerDelivery> RestartAsync(ConsumerDelivery former, ConsumerSettings settings, List<ulong> takenJobs)
+    {
+        var pulls = new Queue<PullOrder>();
+        try
+        {
+            var isLogWhole = await former.HandOverAsync(settings, pulls);
             Table.Remove(settings.Name);
-            delivery = await FindAsync(settings.Name) ?? throw ProposalQueue.NotLeader(leader: null);
+            var delivery = await FindAsync(settings.Name) ?? throw ProposalQueue.NotLeader(leader: null);
             if (isLogWhole)
             {
                 delivery.TrustLog();
             }
 
-            delivery.QueueTakenJobs(taken);
-        }
+            delivery.QueueTakenJobs(takenJobs);
+            NoteVolatility(delivery, settings);
+            delivery.Resume(settings);
+            for (; pulls.TryPeek(out var pull); pulls.Dequeue())
+            {
+                await delivery.PullAsync(pull);
+            }
 
-        NoteVolatility(delivery, settings);
-        delivery.Resume(settings);
-        return new ConsumerChange(ConsumerOutcome.Done, await delivery.InspectAsync());
+            return delivery;
+        }
+        finally
+        {
+            // Pulls are left only after a failure.
+            foreach (var writer in pulls.Select(pull => port.Open(channel.Name, settings, pull.Inbox)))
+            {
+                writer.Tell(ReceiverNotice.LeadershipChange);
+                await writer.FlushAsync();
+            }
+        }
     }
 
     /// <summary>Takes no jobs if a server is too old for that. It comes before the change of the filter, which a repeated request would find done.</summary>
@@ -683,7 +713,8 @@ internal sealed partial class ChannelConsumers(
         var floor = state.Pending is [var oldest, ..] ? oldest.First - 1 : state.LastSent;
         var newest = record!.NewestUntil > floor ? await NewestAsync(settings, record.NewestUntil) : null;
         var matches = await CountMatchesAsync(settings);
-        return await BeginAsync(settings, new ConsumerStartState(state.LastSent, state, newest, matches) { PassedTo = record.PassedTo }, number);
+        var resumed = new ConsumerStartState(state.LastSent, state, newest, matches) { PassedTo = record.PassedTo, ForgottenTo = record.ForgottenTo };
+        return await BeginAsync(settings, resumed, number);
     }
 
     private async Task<ConsumerDelivery> BeginAsync(ConsumerSettings settings, ConsumerStartState start, ulong? number)
@@ -790,7 +821,7 @@ internal sealed partial class ChannelConsumers(
         var after = settings.Start switch
         {
             ConsumerStart.New => last,
-            ConsumerStart.Last => Math.Max(1, FindLastDue(newest!.Sequences)) - 1,
+            ConsumerStart.Last => StartBeforeCopies(FindLastDue(newest!.Sequences), settings.Name, matches),
             ConsumerStart.LastPerSubject when channel.Stream?.MaxMessagesPerSubject == 1 => 0UL,
             ConsumerStart.LastPerSubject => Math.Max(1, newest?.Sequences is [var oldest, ..] ? oldest : last) - 1,
             ConsumerStart.Time => channel.TryFindByTime(settings.StartTime, out var found) ? FirstMatch(found) - 1 : last,
@@ -808,6 +839,38 @@ internal sealed partial class ChannelConsumers(
         using var reader = new RecordReader(channel.OpenReader());
         var mayDelay = channel.Stream is { AllowsSchedules: true } or { Mirror: not null } or { Sources: not [] };
         return Array.FindLast(sequences, sequence => !(mayDelay && reader.TryRead(sequence, out var record) && MessageSchedule.IsDelayed(record)));
+    }
+
+    /// <summary>
+    /// The position before a consumer's last message. If that is a letter that was sent again for another, the last other message takes its place. Where there
+    /// is none, the consumer begins behind the letters.
+    /// </summary>
+    private ulong StartBeforeCopies(ulong last, string consumer, MatchCount? matches)
+    {
+        using var reader = new RecordReader(channel.OpenReader());
+        for (var sequence = last; sequence > 0; sequence = FindBefore(sequence))
+        {
+            if (!channel.IsDeleted(sequence) && !(reader.TryRead(sequence, out var record) && DeadLetterHeaders.IsResentForAnother(record, consumer)))
+            {
+                return sequence - 1;
+            }
+        }
+
+        return last;
+
+        // Messages can be listed only forwards, so this is a binary search. 0 if no earlier message matches.
+        ulong FindBefore(ulong sequence)
+        {
+            var (found, beyond) = (0UL, sequence);
+            while (beyond - found > 1)
+            {
+                var middle = found + ((beyond - found) / 2);
+                var next = matches?.Next(Math.Max(middle, channel.FirstSequence)) ?? channel.NextHeld(middle);
+                (found, beyond) = next < sequence ? (middle, beyond) : (found, middle);
+            }
+
+            return found;
+        }
     }
 
     private async Task<NewestMessages> NewestAsync(ConsumerSettings settings, ulong until) =>
