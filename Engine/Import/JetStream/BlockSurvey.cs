@@ -35,6 +35,9 @@ internal sealed class BlockSurvey
     private ulong _previous = ulong.MaxValue;
     private bool _isFull;
 
+    /// <summary>Whether a message that takes room may have been gone without a trace, so that an older one had its place.</summary>
+    private bool _mayKeepGone;
+
     /// <param name="config">The settings of the stream.</param>
     /// <param name="deleted">The messages that are known to be deleted; the survey adds those that it finds.</param>
     /// <param name="changes">Changes in the Raft log.</param>
@@ -80,12 +83,23 @@ internal sealed class BlockSurvey
     /// <summary>The last sequence in the index, which shows all that earlier messages have removed.</summary>
     public required ulong IndexedTo { get; init; }
 
+    /// <summary>
+    /// Messages up to this time may have been stored under another <c>max_msgs_per_subject</c>; the least value if the index shows all that this has removed.
+    /// </summary>
+    public required long ChangedAt { get; init; }
+
     /// <summary>Whether the files are of nats-server 2.9. It notes all deletions beside its blocks, and its rollups may have left older messages.</summary>
     public bool HasBlockIndexes { get; init; }
 
     public long Count { get; private set; }
 
     public long Bytes { get; private set; }
+
+    /// <summary>
+    /// The range of the messages for which <c>max_msgs</c> or <c>max_bytes</c> leaves no room, if the stream may have had some of them in the place of
+    /// newer ones; else null. The files do not show which, and a restart of nats-server drops them all.
+    /// </summary>
+    public (ulong First, ulong Last)? DroppedInDoubt { get; private set; }
 
     /// <summary>
     /// Whether the limits of the whole stream remove messages. With <c>discard: new</c> they do not, even if they were lowered. Messages that only a log has
@@ -165,9 +179,14 @@ internal sealed class BlockSurvey
         return ref adds ? ref CollectionsMarshal.GetValueRefOrAddDefault(lookup, text, out _) : ref CollectionsMarshal.GetValueRefOrNullRef(lookup, text);
     }
 
-    /// <summary>A deleted message has still replaced older ones of its subject. But one in the files may have come and gone under a higher limit.</summary>
+    /// <summary>A deleted message has still replaced older ones of its subject, unless it may have come and gone under a higher limit.</summary>
     private void NoteDeleted(in BlockRecord record)
     {
+        if (record.Timestamp <= ChangedAt)
+        {
+            return;
+        }
+
         if (_maxPerSubject == 1 && record.Sequence > StoredTo)
         {
             EntryOf(_perSubject, record.Subject, adds: true)++;
@@ -186,6 +205,7 @@ internal sealed class BlockSurvey
         if (_isFull)
         {
             PushedOut?.Invoke(record);
+            DroppedInDoubt = _mayKeepGone ? (record.Sequence, DroppedInDoubt?.Last ?? record.Sequence) : null;
         }
 
         if (_isFull || IsRemoved?.Invoke(record.Sequence) == true)
@@ -194,6 +214,8 @@ internal sealed class BlockSurvey
             return;
         }
 
+        // A successor may have been erased with its subject, and 2.9 notes deletions late.
+        _mayKeepGone |= _maxPerSubject > 0 || record.Timestamp <= ChangedAt || HasBlockIndexes;
         Kept?.Invoke(record);
         if (mayHaveReturned)
         {

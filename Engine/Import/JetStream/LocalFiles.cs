@@ -1,6 +1,8 @@
 using System.IO.Enumeration;
 using System.Security.Cryptography;
 using System.Text;
+using Bayou.Records;
+using Microsoft.Win32.SafeHandles;
 
 namespace Bayou.Import.JetStream;
 
@@ -56,13 +58,20 @@ public sealed class LocalFiles : IStoreFiles
 
     public void Read(string path, long offset, Span<byte> target)
     {
-        using var file = File.OpenHandle(Resolve(path), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+        using var file = Open(path);
         while (!target.IsEmpty)
         {
             var count = RandomAccess.Read(file, target, offset);
             offset += count > 0 ? count : throw new EndOfStreamException($"{Resolve(path)} has become shorter. Is nats-server still running?");
             target = target[count..];
         }
+    }
+
+    public long? TimeOf(string path)
+    {
+        // By its name, a link would have a time of its own.
+        using var file = Open(path);
+        return UnixTime.ToNanoseconds(File.GetLastWriteTimeUtc(file));
     }
 
     /// <summary>
@@ -104,6 +113,8 @@ public sealed class LocalFiles : IStoreFiles
 
     /// <summary>Throws where access is denied, which <see cref="Directory.Exists"/> does not.</summary>
     private static bool ListsFolder(string parent, string name) => Directory.EnumerateDirectories(parent, name).Any();
+
+    private SafeFileHandle Open(string path) => File.OpenHandle(Resolve(path), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
 
     /// <summary>Paths may come from another server, and must not lead out of the folder.</summary>
     private string Resolve(string path) =>

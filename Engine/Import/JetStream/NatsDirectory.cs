@@ -83,7 +83,7 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
                 report(folder.DamageIn(Description.File, "its checksum is wrong, so the settings may be"));
             }
 
-            return new StreamFolder(folder, description, new StreamMessages(folder, name, keys, description.Key));
+            return new StreamFolder(folder, description, new StreamMessages(folder, name, keys, description));
         }
         catch (InvalidDataException exception)
         {

@@ -12,6 +12,10 @@ public interface IStoreFiles
     /// <summary>Fills the target with the bytes of a file from an offset on.</summary>
     /// <exception cref="IOException">The file cannot be read, or is too short.</exception>
     void Read(string path, long offset, Span<byte> target);
+
+    /// <summary>When a file was last written, in Unix nanoseconds; null if that is not known. A copy of the file may have a later time.</summary>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    long? TimeOf(string path);
 }
 
 public readonly record struct StoreEntry(string Name, bool IsFolder, long Length);
@@ -48,6 +52,9 @@ internal sealed class NatsFolder
 
     /// <summary>Bytes of a file; 0 if there is none.</summary>
     public long LengthOf(string name) => _entries.GetValueOrDefault(name).Length;
+
+    /// <inheritdoc cref="IStoreFiles.TimeOf"/>
+    public long? TimeOf(string name) => _files.TimeOf(PathOf(name));
 
     /// <summary>Reads a file; null if there is none.</summary>
     /// <exception cref="InvalidDataException">The file is too large to be one of nats-server.</exception>

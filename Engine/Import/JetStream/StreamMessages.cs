@@ -12,6 +12,12 @@ public delegate void MessageHandler(in BlockRecord record, bool isGone);
 /// </summary>
 public sealed class StreamMessages
 {
+    /// <summary>How far the time of a file may lie before that of an earlier message: it may have whole seconds, or be of another clock.</summary>
+    private const long MaxSkewNanoseconds = 1_000_000_000;
+
+    private const string SubjectLimit = "max_msgs_per_subject";
+
+    private readonly (NatsFolder Folder, Description Description) _settings;
     private readonly NatsFolder _folder;
     private readonly string _stream;
     private readonly StoreKeys _keys;
@@ -29,13 +35,15 @@ public sealed class StreamMessages
     /// <summary>The sequence of the newest message if it is of an atomic batch, and not its last one; else 0.</summary>
     private ulong _inBatchAt;
 
-    internal StreamMessages(NatsFolder folder, string stream, StoreKeys keys, FileKey? key)
+    internal StreamMessages(NatsFolder folder, string stream, StoreKeys keys, Description description)
     {
+        _settings = (folder, description);
+
         // A purge makes the new folder first, and then puts it in the place of the old one.
         _folder = folder.Open("__new_msgs__") is var purged && BlockFile.AllIn(purged, stream, keys).Count > 0 ? purged : folder.Open("msgs");
         (_stream, _keys, _hasStagedBatches) = (stream, keys, folder.Open("batches").Folders.Any());
         _blocks = BlockFile.AllIn(_folder, stream, keys);
-        _index = StreamIndex.Read(_folder.Read(StreamIndex.File), stream, key) ?? new StreamIndex();
+        _index = StreamIndex.Read(_folder.Read(StreamIndex.File), stream, description.Key) ?? new StreamIndex();
         var indexed = BlockFile.AllIn(_folder, stream, keys, BlockFile.IndexExtension);
         _hasBlockIndexes = indexed.Count > 0;
         foreach (var block in _index.End is null ? indexed : [])
@@ -65,6 +73,9 @@ public sealed class StreamMessages
     /// deletion or a former limit empties a block without a trace.
     /// </summary>
     public IReadOnlyList<(ulong First, ulong Last)> Vanished => _vanished;
+
+    /// <inheritdoc cref="BlockSurvey.DroppedInDoubt"/>
+    public (ulong First, ulong Last)? DroppedInDoubt { get; private set; }
 
     /// <summary>The time that the files have for the last sequence itself; 0 if it was erased with its message.</summary>
     internal long TimeOfLastSequence { get; private set; }
@@ -199,7 +210,9 @@ public sealed class StreamMessages
                 _blocks[^1].Length, "it ends in the middle of an atomic batch, which may have replaced messages. Start nats-server once more, and stop it"));
         }
 
-        if (_isIndexCurrent && cutBatchAt == 0 && isRemoved is null && changes is null or { IsEmpty: true })
+        // A lower limit removes messages without a write. They must be gone before the limits of the whole stream count them.
+        var isLowered = config.Number(SubjectLimit) is > 0 and var limit && _index.MostOfOneSubject > (ulong)limit;
+        if (_isIndexCurrent && !isLowered && cutBatchAt == 0 && isRemoved is null && changes is null or { IsEmpty: true })
         {
             (Count, Bytes) = (_index.Messages, _index.Bytes);
             return;
@@ -209,6 +222,7 @@ public sealed class StreamMessages
         {
             StoredTo = LastSequence,
             IndexedTo = _index.LastSequence,
+            ChangedAt = FindChange(config),
             HasBlockIndexes = _hasBlockIndexes,
             IsRemoved = isRemoved,
         };
@@ -224,7 +238,7 @@ public sealed class StreamMessages
         }
 
         survey.End();
-        (Count, Bytes) = (survey.Count, survey.Bytes);
+        (Count, Bytes, DroppedInDoubt) = (survey.Count, survey.Bytes, survey.DroppedInDoubt);
     }
 
     /// <summary>Tries out whether the messages of a log would push a message that matters over a limit. Changes nothing.</summary>
@@ -241,6 +255,7 @@ public sealed class StreamMessages
             UpTo = upTo,
             StoredTo = LastSequence,
             IndexedTo = _index.LastSequence,
+            ChangedAt = FindChange(config),
         });
         return isPushedOut;
     }
@@ -268,13 +283,14 @@ public sealed class StreamMessages
             IsRemoved = isRemoved,
             StoredTo = LastSequence,
             IndexedTo = _index.LastSequence,
+            ChangedAt = FindChange(config),
             HasBlockIndexes = _hasBlockIndexes,
         });
         return (weight, sequence => !kept.Contains(sequence) && (sequence < _index.FirstSequence || deleted.Contains(sequence) || seen.Contains(sequence)));
     }
 
     /// <summary>Whether a new message can remove an older one.</summary>
-    private static bool ReplacesMessages(JsonElement config) => config.Flag("allow_rollup_hdrs") || config.Number("max_msgs_per_subject") > 0
+    private static bool ReplacesMessages(JsonElement config) => config.Flag("allow_rollup_hdrs") || config.Number(SubjectLimit) > 0
         || (config.Text("discard") != "new" && (config.Number("max_msgs") > 0 || config.Number("max_bytes") > 0));
 
     /// <summary>Loads blocks in turn, each while the caller works on the one before.</summary>
@@ -289,6 +305,16 @@ public sealed class StreamMessages
             yield return (files[i], block);
         }
     }
+
+    /// <summary>
+    /// See <see cref="BlockSurvey.ChangedAt"/>. No file has former settings, but nats-server writes the description with each change. That of a replica may
+    /// still lack the newest one.
+    /// </summary>
+    private long FindChange(JsonElement config) =>
+        _settings.Description.Config.Number(SubjectLimit) != config.Number(SubjectLimit) || _settings.Folder.TimeOf(Description.File) is not { } written
+            ? long.MaxValue
+            : Math.Min(written, long.MaxValue - MaxSkewNanoseconds) + MaxSkewNanoseconds is var changed && changed >= _index.LastTimestamp ? changed
+            : long.MinValue;
 
     private void TryOut(LoggedChanges changes, BlockSurvey survey)
     {

@@ -23,6 +23,9 @@ internal sealed class FileExchange : IInternalSubscriber, IDisposable
     /// <summary>The length in a request for the entries of a folder.</summary>
     private const int Listing = -1;
 
+    /// <summary>The length in a request for the time of a file. An earlier version answers it with no bytes.</summary>
+    private const int Time = -2;
+
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(30);
 
     private readonly LocalFiles _files;
@@ -84,6 +87,11 @@ internal sealed class FileExchange : IInternalSubscriber, IDisposable
         {
             using var reader = new BinaryReader(new MemoryStream(request));
             var (path, offset, length) = (reader.ReadString(), reader.ReadInt64(), reader.ReadInt32());
+            if (length == Time)
+            {
+                return _files.TimeOf(path) is { } time ? [0, .. Encode(writer => writer.Write(time))] : [0];
+            }
+
             if (length != Listing)
             {
                 var answer = new byte[1 + Math.Clamp(length, 0, ChunkBytes)];
@@ -132,6 +140,12 @@ internal sealed class FileExchange : IInternalSubscriber, IDisposable
                 using var reader = Ask(path, offset + at, chunk.Length);
                 reader.ReadExactly(chunk);
             }
+        }
+
+        public long? TimeOf(string path)
+        {
+            using var reader = Ask(path, 0, Time);
+            return reader.BaseStream.Position < reader.BaseStream.Length ? reader.ReadInt64() : null;
         }
 
         private BinaryReader Ask(string path, long offset, int length)

@@ -55,6 +55,11 @@ internal static class TakeoverReport
             parts.Add($"Deleted before a kill, or lost with their blocks: {ranges}{(vanished.Count > ShownRanges ? " and more" : "")}");
         }
 
+        if (source.Messages?.DroppedInDoubt is var (first, final))
+        {
+            parts.Add($"Beyond max_msgs or max_bytes before a kill, or only now that replaced messages are back: {first} to {final}");
+        }
+
         if (source.Consumers.Count - tally.Stream.Consumers.Count is > 0 and var leftOut)
         {
             parts.Add($"Consumers that are temporary, serve a mirror or a source, or are named above: {leftOut}");

@@ -175,15 +175,20 @@ public sealed class NatsClusterTests
         Assert.Equal([1, 3, 4], SequencesOf(Read(applied, lagging).Single(), _damage.Add));
     }
 
-    /// <summary>Files that have the newer value look the same if the limit was lowered after its deletion, and nats-server keeps the older one.</summary>
+    /// <summary>
+    /// nats-server keeps the older value if its files have the newer one. The limit may also have been lowered after the deletion, which the replica's own
+    /// settings may not show yet.
+    /// </summary>
     [Theory]
-    [InlineData(1, false, false)]
-    [InlineData(1, true, true)]
-    [InlineData(2, false, true)]
-    public void ValueBeforeADeletedOne_IsGoneIfTheLogReplacesIt(int history, bool isInFiles, bool isKept)
+    [InlineData(1, 1, 0, false, false)]
+    [InlineData(1, 1, 0, true, true)]
+    [InlineData(2, 2, 0, false, true)]
+    [InlineData(1, 1, 1000, false, true)]
+    [InlineData(1, 2, 0, false, true)]
+    public void ValueBeforeADeletedOne_IsGoneIfTheLogReplacesIt(int history, int ofReplica, ulong changedAfter, bool isInFiles, bool isKept)
     {
         var server = Server("n1", stored: isInFiles ? [1, 2] : [1], Message(1), Message(2), Entry(Operation.DeleteMessage, """{"seq":2}"""));
-        Assign(server, $""" "max_msgs_per_subject":{history} """);
+        Assign(server.WithStream($""","max_msgs_per_subject":{ofReplica}""").ChangedAfter(changedAfter), $""" "max_msgs_per_subject":{history} """);
         Assert.Equal(isKept ? [1] : [], SequencesOf(Read(server).Single(), _damage.Add));
     }
 
@@ -241,7 +246,7 @@ public sealed class NatsClusterTests
                 }
 
                 var server = Server("n1", stored: [], [.. log]).With("msgs/1.blk", [.. block]);
-                Assign(server, $""" "allow_rollup_hdrs":true,"max_msgs_per_subject":{perSubject} """);
+                Assign(server.WithStream($""","max_msgs_per_subject":{perSubject}"""), $""" "allow_rollup_hdrs":true,"max_msgs_per_subject":{perSubject} """);
                 Assert.Empty(held.Keys.Except(SequencesOf(Read(server).Single(), static _ => { })));
 
                 ulong[] Oldest(string filter, int keep) => [.. held.Keys.Where(sequence => filter == "*" || held[sequence] == filter).SkipLast(keep)];

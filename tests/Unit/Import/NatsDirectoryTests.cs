@@ -64,7 +64,7 @@ public sealed class NatsDirectoryTests
             .With("msgs/1.blk", [.. Stored(1, 1, "b"), .. Stored(1, 2), .. Stored(1, 3, header: "Nats-Rollup: sub"), .. Stored(1, 3 | Tombstone)])
             .ReadSequences());
 
-    /// <summary>Message 4 has replaced older ones, unless the limit was higher then, and was deleted. Each message has 34 bytes.</summary>
+    /// <summary>Message 4 has replaced older ones, and was deleted. Each message has 34 bytes.</summary>
     [Theory]
     [InlineData(1, ""","max_msgs":3""", 1, 5, 6)]
     [InlineData(1, ""","max_bytes":102""", 1, 5, 6)]
@@ -75,6 +75,69 @@ public sealed class NatsDirectoryTests
         left.Select(static sequence => (ulong)sequence),
         new NatsFiles().WithStream($""","max_msgs_per_subject":{perSubject}{limit}""")
             .With("msgs/1.blk", [.. Stored(1, 1, "k"), .. BlockOf(1, 2, 3, 4, 4 | Tombstone), .. Stored(1, 5, "y"), .. Stored(1, 6, "z")]).ReadSequences());
+
+    /// <summary>The limit of subjects was lowered, and then that of the stream. Neither has written anything.</summary>
+    [Fact]
+    public void MessagesThatALowerLimitHasRemovedSinceTheIndex_TakeNoRoom() => Assert.Equal(
+        [1, 3],
+        new NatsFiles { IndexedOfSubject = 2 }.WithStream(""","max_msgs_per_subject":1,"max_msgs":2""")
+            .With("msgs/1.blk", [.. Stored(1, 1, "k"), .. BlockOf(1, 2, 3)]).WithIndex(4, (1, 3)).ReadSequences());
+
+    /// <summary>
+    /// A model of nats-server: its limits leave no trace, and its restart applies that of the stream before that of the subjects. Steps 0 to 5 publish, 6
+    /// and 7 delete, 8 erases, and 9 changes the limit of subjects. A copy of the files has a later time, or none.
+    /// </summary>
+    [Fact]
+    public void AfterAKill_NoMessageIsLostThatARestartKeeps_AndAnyOtherIsNamed() =>
+        Gen.Select(Gen.Int[2, 5], Gen.Int[0, 3], Gen.Select(Gen.Int[0, 9], Gen.Int[0, 3]).Array[1, 16], Gen.Int[0, 5]).ForAll(
+            static (most, perSubject, steps, copying) =>
+            {
+                var (stored, changedAfter) = (new List<(ulong Sequence, string Subject)>(), 0UL);
+                List<ulong> held = [], deleted = [], erased = [];
+                foreach (var (kind, number) in steps)
+                {
+                    if (kind < 6)
+                    {
+                        stored.Add(((ulong)stored.Count + 1, $"s{number}"));
+                        held.Add((ulong)stored.Count);
+                    }
+                    else if (kind == 9)
+                    {
+                        (perSubject, changedAfter) = (number, (ulong)stored.Count);
+                    }
+                    else if (held.Count > 0)
+                    {
+                        var sequence = held[^(1 + (number % held.Count))];
+                        held.Remove(sequence);
+                        (kind == 8 ? erased : deleted).Add(sequence);
+                    }
+
+                    held = [.. WithinSubjects(held).TakeLast(most)];
+                }
+
+                var files = new NatsFiles().WithStream($""","max_msgs":{most},"max_msgs_per_subject":{perSubject}""").ChangedAfter(changedAfter).With(
+                    "msgs/1.blk",
+                    [
+                        .. stored.SelectMany(one => Stored(1, one.Sequence | (erased.Contains(one.Sequence) ? BlockRecord.ErasedFlag : 0), one.Subject)),
+                        .. deleted.SelectMany(static sequence => Stored(1, sequence | Tombstone)),
+                    ]);
+                files.Written = copying switch { 0 => null, 1 => long.MaxValue, _ => files.Written };
+                var stream = files.Open().ReadStreams().Single();
+                var (taken, (first, last)) = (SequencesOf(stream, files.Damage.Add), stream.Messages!.DroppedInDoubt.GetValueOrDefault());
+                var restarted = WithinSubjects(stored.Select(static one => one.Sequence).Except([.. deleted, .. erased]).TakeLast(most));
+
+                Assert.InRange(taken.Count, 0, most);
+                Assert.Empty(held.Intersect(restarted).Except(taken));
+                Assert.All(held.Except(taken), lost => Assert.InRange(lost, first, last));
+                if (perSubject == 1 && changedAfter == 0 && copying > 1 && erased is [])
+                {
+                    Assert.Empty(held.Except(taken));
+                }
+
+                IEnumerable<ulong> WithinSubjects(IEnumerable<ulong> sequences) => sequences.GroupBy(sequence => stored[(int)sequence - 1].Subject)
+                    .SelectMany(subject => subject.TakeLast(perSubject > 0 ? perSubject : int.MaxValue)).Order();
+            },
+            PropertyCases.Count);
 
     /// <summary>Such a stream is over its limit once that is lowered, or once a kill has brought removed messages back.</summary>
     [Theory]

@@ -19,8 +19,14 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
     /// <summary>The size of the stream, as its index states it.</summary>
     public ulong IndexedBytes { get; init; }
 
+    /// <summary>The number of messages of the subject <c>a</c>, as the index states it.</summary>
+    public ulong IndexedOfSubject { get; init; }
+
     /// <summary>The time at which the files are read.</summary>
     public long Now { get; set; }
+
+    /// <summary>The time of the files; by default long before the first message.</summary>
+    public long? Written { get; set; } = long.MinValue;
 
     /// <summary>A file whose reads fail, as on a bad sector.</summary>
     public string? Unreadable { get; set; }
@@ -74,10 +80,18 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
         return this;
     }
 
+    /// <summary>Gives the files the latest time that still shows all messages after a sequence to be newer than the settings.</summary>
+    public NatsFiles ChangedAfter(ulong sequence)
+    {
+        Written = (long)sequence - 1_000_000_000;
+        return this;
+    }
+
     /// <summary>Adds an index that knows the blocks as they are now, each with its first and last message.</summary>
     public NatsFiles WithIndex(byte version, params (ulong First, ulong Last)[] blocks) => With("msgs/index.db", Sign("S",
     [
-        11, version, .. Numbers(blocks[^1].Last + 1 - blocks[0].First, IndexedBytes, blocks[0].First, 0, blocks[^1].Last, 0, 0, (ulong)blocks.Length),
+        11, version, .. Numbers(blocks[^1].Last + 1 - blocks[0].First, IndexedBytes, blocks[0].First, 0, blocks[^1].Last, 0),
+        .. IndexedOfSubject == 0 ? Numbers(0) : Numbers(1, 1, 'a', IndexedOfSubject, 1, 1), .. Numbers((ulong)blocks.Length),
         .. blocks.SelectMany(static (block, place) => Numbers((ulong)place + 1, 0, block.First, 0, block.Last, 0, 0, 0, 0)),
         .. Numbers((ulong)blocks.Length), .. Files[$"{Stream}/msgs/{blocks.Length}.blk"][^8..],
     ]));
@@ -92,6 +106,8 @@ internal sealed class NatsFiles(string name = "n1") : IStoreFiles
             .Select(file => (Parts: file.Key[folder.Length..].TrimStart('/').Split('/'), file.Value.Length))
             .Select(static file => new StoreEntry(file.Parts[0], file.Parts.Length > 1, file.Length)).DistinctBy(static entry => entry.Name),
     ];
+
+    public long? TimeOf(string path) => Written;
 
     public void Read(string path, long offset, Span<byte> target) =>
         (path == Unreadable ? throw new IOException("Input/output error") : Files[path]).AsSpan((int)offset, target.Length).CopyTo(target);
