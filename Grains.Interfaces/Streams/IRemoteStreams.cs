@@ -166,10 +166,10 @@ public sealed record StreamHandover(ConsumerSettings[] Consumers, SourceOffset[]
     /// <summary>The consumers from which clients are still reading.</summary>
     public string[] InUse { get; init; } = [];
 
-    /// <summary>The consumers that go on at their ack floors although those may not be enough, since the old server has not listed their messages.</summary>
+    /// <summary>The consumers whose ack floors may not be enough, and whose messages the old server has not listed.</summary>
     public string[] Unlisted { get; init; } = [];
 
-    /// <summary>Those of them that would get fewer messages here than they are owed there.</summary>
+    /// <summary>The same where it is certain: they would get fewer messages here than they are owed there.</summary>
     public string[] Lacking { get; init; } = [];
 
     /// <summary>The consumers that will get acknowledged messages once more.</summary>

@@ -178,7 +178,7 @@ public sealed partial class LiveStreamMigrationFinish(
         return new Move(pair, handover);
     }
 
-    /// <summary>Takes one backup at a time, since each needs room in the temporary directory. Without one, the consumers are named in a warning.</summary>
+    /// <summary>Takes one backup at a time, since each needs room in the temporary directory. Without one, the check names the consumers.</summary>
     private async Task<Dictionary<string, byte[]>> ReadProgressAsync(string stream, OldStream old, SemaphoreSlim backups)
     {
         await backups.WaitAsync();

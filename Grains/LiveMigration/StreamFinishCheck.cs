@@ -69,8 +69,10 @@ internal sealed class StreamFinishCheck(StreamPair[] all, StreamPair[] wanted)
         Array.ForEach(handover.InUse, name => _obstacles.Enqueue(("Clients are still reading from the other server, by", $"{stream} > {name}")));
         Array.ForEach(handover.Lacking, name =>
             _obstacles.Enqueue(("These consumers would pass over messages; let them acknowledge what they have first", $"{stream} > {name}")));
-        Array.ForEach(handover.Unlisted, name => _warnings.Enqueue(
-            ("The other server lists no pending messages of these consumers, so any of a former filter or given up are not delivered", $"{stream} > {name}")));
+        Array.ForEach(handover.Unlisted, name => _obstacles.Enqueue((
+            "The other server lists no pending messages of these consumers, so any of a former filter or given up would be lost; let them acknowledge what "
+                + "they have, and delete what they have given up",
+            $"{stream} > {name}")));
         Array.ForEach(handover.Repeating, name =>
             _warnings.Enqueue(("These consumers begin at their oldest unacknowledged message, and may get later ones again", $"{stream} > {name}")));
         Array.ForEach(handover.Rewinding, name =>

@@ -130,6 +130,22 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         return true;
     }
 
+    /// <summary>Whether one of some filters selects every message of the copy.</summary>
+    /// <exception cref="IOException">The copy is gone.</exception>
+    public async Task<bool> HasOnlyAsync(OldStream stream, IEnumerable<string> filters)
+    {
+        foreach (var filter in filters)
+        {
+            // Counts the subjects, and lists none.
+            if (await InspectAsync(stream, new StreamQuestion(filter, Offset: int.MaxValue)) is var held && held.FoundSubjectCount == held.SubjectCount)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
     /// <summary>The messages of a copy behind one sequence, up to another, as they are stored.</summary>
     /// <exception cref="IOException">The copy is gone.</exception>
     public async IAsyncEnumerable<StoredMessage> ReadCopyAsync(OldStream stream, ulong after, ulong last)
@@ -179,6 +195,12 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
             [ChannelMetadataKeys.Copying] = "on",
         };
         return SettingsCodec.ToSettings(config with { Metadata = marked }, channel, created).ForMove();
+    }
+
+    private async Task<StreamStats> InspectAsync(OldStream stream, StreamQuestion question)
+    {
+        var copy = await streams.Account.FindAsync(stream.Name) ?? throw new IOException(NoCopy);
+        return await LeaderCalls.RetryAsync(time, () => grains.GetStream(copy.Channel).InspectAsync(question)) ?? throw new IOException(NoCopy);
     }
 
     private async Task<string?> BeginAsync(OldStream old, StreamConfig config, bool dryRun)

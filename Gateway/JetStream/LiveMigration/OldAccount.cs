@@ -96,8 +96,9 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
                 && (ulong)saved.Pending.Count >= one.Info.AckPendingCount && (ulong)saved.Redeliveries.Count >= one.Info.RedeliveredCount)
             .Select(static one => one.Info.Name).ToHashSet(StringComparer.Ordinal);
         var byFloor = ofClients.FindAll(one => !listed.Contains(one.Info.Name));
-        var unlisted = unsure.Select(static one => one.Info.Name).Except(listed, StringComparer.Ordinal).ToHashSet(StringComparer.Ordinal);
-        var (carried, rewound, lacking) = (new List<ConsumerSettings>(), new HashSet<string>(StringComparer.Ordinal), new List<string>());
+        var doubtful = unsure.Select(static one => one.Info.Name).Except(listed, StringComparer.Ordinal).ToHashSet(StringComparer.Ordinal);
+        var (carried, rewound) = (new List<ConsumerSettings>(), new HashSet<string>(StringComparer.Ordinal));
+        List<string> lacking = [], unlisted = [];
         foreach (var (info, config) in consumers)
         {
             var settings = here.ToSettings(stream, info, config);
@@ -111,9 +112,13 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
                 rewound.Add(info.Name);
             }
 
-            if (unlisted.Contains(info.Name) && !await here.SelectsAsync(stream, settings, info.PendingCount + info.AckPendingCount))
+            if (doubtful.Contains(info.Name) && !await here.SelectsAsync(stream, settings, info.PendingCount + info.AckPendingCount))
             {
                 lacking.Add(info.Name);
+            }
+            else if (doubtful.Contains(info.Name) && !await IsFloorEnoughAsync(stream, info, config))
+            {
+                unlisted.Add(info.Name);
             }
 
             carried.Add(settings);
@@ -144,8 +149,10 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
     /// lies behind messages that were given up, which a stream of interest or a work queue has to keep.
     /// </summary>
     private static bool MayOweMoreThanItsFloorShows(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
-        (consumer.AckPendingCount > 0 && config.Filters is not ([] or [">"]))
-        || (stream.RemovesAcknowledged && config.MaxDeliveries > 0 && consumer.RedeliveredCount > 0);
+        (consumer.AckPendingCount > 0 && config.Filters is not ([] or [">"])) || MayHaveGivenUp(stream, consumer, config);
+
+    private static bool MayHaveGivenUp(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
+        stream.RemovesAcknowledged && config.MaxDeliveries > 0 && consumer.RedeliveredCount > 0;
 
     /// <summary>Whether a nats-server follows its retained messages by this consumer, which it does for as long as it runs.</summary>
     private static bool IsOfMqttServer(OldStream stream, RemoteConsumer consumer) =>
@@ -161,6 +168,13 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
     private static bool GetsMoreThanPending(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
         consumer.Delivered.Stream - MovingStreams.FloorOf(stream, consumer, config) > consumer.AckPendingCount;
+
+    /// <summary>
+    /// Whether no pending message can be of a former filter: the present one selects all, or nats-server has made the consumer for a subscription of MQTT.
+    /// Equal counts prove nothing, since an acknowledged message that comes again may stand in for one that is missing.
+    /// </summary>
+    private async Task<bool> IsFloorEnoughAsync(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
+        !MayHaveGivenUp(stream, consumer, config) && (ServerStreams.IsOfMqtt(stream.Name) || await here.HasOnlyAsync(stream, config.Filters));
 
     /// <summary>Whether nats-server made the consumer for a mirror or source of the same account. Here it would only keep every message.</summary>
     private bool IsOfLocalCopy(ConsumerConfig config, OldStream stream, IReadOnlyDictionary<string, OldStream?> all) =>

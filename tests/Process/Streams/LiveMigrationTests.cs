@@ -527,27 +527,30 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
     }
 
+    /// <summary>In HIDDEN the counts agree: a message that is acknowledged would come again, in the place of the one of the former filter.</summary>
     [Fact]
-    [Trait("Stage", "long")]
-    public async Task Without_the_right_to_take_backups_finish_names_the_consumers_that_may_have_messages_of_a_former_filter()
+    public async Task Without_a_backup_finish_is_refused_while_consumers_may_have_messages_of_a_former_filter()
     {
         const string Denied = """password: a, permissions { publish { deny: "$JS.API.STREAM.SNAPSHOT.>" } }""";
         var old = await _servers.StartAsync(NatsServer, Accounts.Replace("password: a", Denied, StringComparison.Ordinal));
         var there = await _servers.ConnectAsync(old, "a");
-        await FillAsync(there, "S", "", 1, 1);
-        await there.PublishAsync("S.y", "2");
-        await there.PutConsumerAsync("S", "\"filter_subject\":\"S.x\",");
-        var first = await there.PullAsync("S");
-        await there.PutConsumerAsync("S", "\"filter_subject\":\"S.y\",");
-        await TakeAsync(there, "S", acknowledges: [false]);
+        await FillAsync(there, "WHOLE", "", 1, 2);
+        await there.PutConsumerAsync("WHOLE", "\"filter_subject\":\"WHOLE.*\",");
+        await TakeAsync(there, "WHOLE", acknowledges: [false]);
+        var first = await LeaveOfFormerFilterAsync(there, "S", acknowledges: false);
+        await LeaveOfFormerFilterAsync(there, "HIDDEN", acknowledges: true);
         var server = await _servers.StartAsync(BayouServer, Accounts + MirrorOf(Logins, old));
         var here = await _servers.ConnectAsync(server, "a");
-        await ExpectEqualAsync(there, here, "S");
+        await ExpectEqualAsync(there, here, "S", "HIDDEN", "WHOLE");
 
+        var (exitCode, output) = await MirrorAsync(server, "finish", "--stream", "A/HIDDEN");
+        Assert.True(exitCode == 1 && output.Contains("given up: A/HIDDEN > c.", StringComparison.Ordinal), output);
+        Assert.Equal(0, (await MirrorAsync(server, "finish", "--stream", "A/WHOLE")).ExitCode);
         Assert.Contains("let them acknowledge what they have first: A/S > c.", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
         await there.Connection.RequestAsync(first.ReplyTo, []);
-        Assert.Contains("are not delivered: A/S > c.", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
-        Assert.Equal("2", await TakeAsync(here, "S", acknowledges: [true]));
+        (exitCode, output) = await MirrorAsync(server, "finish", "--force");
+        Assert.True(exitCode == 0 && output.Contains("given up: A/HIDDEN > c, A/S > c.", StringComparison.Ordinal), output);
+        Assert.Equal(("2", "1"), (await TakeAsync(here, "S", acknowledges: [true]), await TakeAsync(here, "WHOLE", acknowledges: [true])));
     }
 
     /// <summary>A power cut can take the messages of a stream, which then gives their sequences again. Its consumers stay where they were.</summary>
@@ -777,6 +780,18 @@ public sealed class LiveMigrationTests : IAsyncDisposable
                 client.Send($"{stream}.x", $"{number}");
             }
         }
+    }
+
+    /// <summary>Makes a stream whose consumer has got message 1 by a filter that it no longer has, and then message 2. Returns the first delivery.</summary>
+    private static async Task<NatsMessage> LeaveOfFormerFilterAsync(StreamClient client, string stream, bool acknowledges)
+    {
+        await FillAsync(client, stream, "", 1, 1);
+        await client.PublishAsync($"{stream}.y", "2");
+        await client.PutConsumerAsync(stream, $"\"filter_subject\":\"{stream}.x\",");
+        var first = await client.PullAsync(stream);
+        await client.PutConsumerAsync(stream, $"\"filter_subject\":\"{stream}.y\",");
+        await TakeAsync(client, stream, [acknowledges]);
+        return first;
     }
 
     private static async Task<string> TakeAsync(StreamClient client, string stream, bool[] acknowledges)

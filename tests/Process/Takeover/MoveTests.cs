@@ -59,15 +59,18 @@ public sealed class MoveTests : IAsyncDisposable
         return failed;
     }
 
-    /// <summary>Returns the warnings.</summary>
-    private static async Task<string> FinishAsync(ServerProcess bayou)
+    /// <summary>Returns the warnings, and whether it took force. Before 2.15 a backup lacks the consumers in memory, and only they may be refused.</summary>
+    private static async Task<(string Warnings, bool IsForced)> FinishAsync(ServerProcess bayou)
     {
+        string[] finish = [ServerProgram.Path, "mirror", "finish", "--server", bayou.Monitoring.ToString()];
         var (exitCode, output) = await Streams.ConfiguredServers.UntilAsync(
-            () => Programs.TryAsync([ServerProgram.Path, "mirror", "finish", "--server", bayou.Monitoring.ToString()]),
+            () => Programs.TryAsync(finish),
             static result => !((string[])["Ask again", "not copied yet", "still being published"]).Any(result.Output.Contains));
         Note(output);
-        Assert.True(exitCode == 0, output);
-        return output;
+        var refused = output.Split(' ').Zip(output.Split(' ').Skip(1)).Where(static words => words.Second == ">").Select(static words => words.First);
+        var isForced = exitCode != 0 && Site.NatsVersion.Minor < 15 && refused.Distinct().SequenceEqual([RandomReaders.Forgetful]);
+        Assert.True(exitCode == 0 || isForced, output);
+        return (isForced ? await Programs.RunAsync([.. finish, "--force"]) : output, isForced);
     }
 
     /// <summary>Whether a warning has a name, or a list of names that is cut short.</summary>
@@ -95,7 +98,7 @@ public sealed class MoveTests : IAsyncDisposable
             bayou = await _fleet.KeepAsync(Old.StartBayouAsync());
         }
 
-        var warnings = way == Way.Live ? await FinishAsync(bayou) : "";
+        var (warnings, isForced) = way == Way.Live ? await FinishAsync(bayou) : ("", false);
         var failedIn = way == Way.Copy ? await CopyAsync(nats, bayou) : [];
         var again = await _fleet.KeepAsync(_fleet.Sites[2].StartNatsServerAsync());
         string[] failed = [.. failedIn, .. await CopyAsync(bayou, again)];
@@ -117,9 +120,7 @@ public sealed class MoveTests : IAsyncDisposable
         var original = await ObserveAsync(nats, []);
         var changed = original.FindChanged(before).ToList();
         Note($"Changed on nats-server: {string.Join(' ', changed)}");
-
-        // Before 2.15 a backup lacks the consumers in memory, and finish says so.
-        changed.AddRange(Site.NatsVersion.Minor < 15 && warnings.Contains("lists no pending", StringComparison.Ordinal) ? [RandomReaders.Forgetful] : []);
+        changed.AddRange(isForced ? [RandomReaders.Forgetful] : []);
         original.AssertKeptBy(moved, $"Bayou after the way {way}", name => !failedIn.Contains(name) && !changed.Contains(name), MayRepeat);
         original.AssertKeptBy(back, "nats-server after the way back", name => !failed.Contains(name) && !changed.Contains(name),
             debt => moved.IsAboveFloor(debt) || readers.GivesUp(debt.Consumer));
