@@ -215,6 +215,12 @@ public sealed record ConsumerChange(
 {
     /// <summary>For a dead letter that was sent again: the consumer deletes it when its message is finished, so the caller must not.</summary>
     [Id(3)] public bool DeletesLetter { get; init; }
+
+    /// <summary>
+    /// In the copy of a live migration: the consumer has the deliveries and pending messages of <see cref="ConsumerSettings.StartProgress"/>. An older leader
+    /// never says so.
+    /// </summary>
+    [Id(4)] public bool HasProgress { get; init; }
 }
 
 /// <summary>Whether a consumer was created or changed.</summary>

@@ -115,7 +115,7 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
 
     /// <summary>
     /// Creates a consumer of a copy, or moves on the one that another loader has made. That one is never deleted: the other loader may open the stream at any
-    /// moment, and a stream of interest drops the messages of a consumer that goes.
+    /// moment, and a stream of interest drops the messages of a consumer that goes. Only a new consumer takes a saved progress, and only on a current leader.
     /// </summary>
     public async Task CarryConsumerOverAsync(ConsumerSettings consumer)
     {
@@ -123,19 +123,23 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
 
         // Asked after the figures, so that they are those of the closed stream.
         await RequireClosedAsync();
-        if (found is not [var known])
-        {
-            await PutConsumerAsync(consumer);
-            return;
-        }
-
-        if (known.Settings.Created != consumer.Created)
+        var known = found!.FirstOrDefault();
+        if (known is not null && known.Settings.Created != consumer.Created)
         {
             throw new InvalidDataException($"the copy has another consumer {consumer.Name} than the old server; delete it here");
         }
 
-        await ChangeConsumerAsync(consumer, leader => leader.PutConsumerAsync(consumer, ConsumerIntent.CreateOrUpdate, Group));
-        if (consumer.Start == ConsumerStart.Sequence && known.LastDelivered < consumer.StartAfter)
+        var intent = known is null ? ConsumerIntent.Create : ConsumerIntent.CreateOrUpdate;
+        var change = await ChangeConsumerAsync(consumer, leader => leader.PutConsumerAsync(consumer, intent, Group));
+        if (consumer.StartProgress is not null && !change.HasProgress)
+        {
+            await RequireClosedAsync();
+            throw new InvalidDataException($"consumer {consumer.Name} has not got its pending messages: " + (known is null
+                ? "complete any upgrade here, or let it acknowledge them on the old server"
+                : "delete it here, since it is of an earlier try"));
+        }
+
+        if (consumer is { Start: ConsumerStart.Sequence, StartProgress: null } && known?.LastDelivered < consumer.StartAfter)
         {
             await ChangeConsumerAsync(consumer, async leader =>
             {
@@ -226,7 +230,7 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
 
     private bool IsOwnAndClosed(StreamSettings? found) => _isCopy ? IsSameCopy(found, _stream) : _mark.IsOn(found);
 
-    private async Task ChangeConsumerAsync(ConsumerSettings consumer, Func<IStreamGrain, Task<ConsumerChange?>> call)
+    private async Task<ConsumerChange> ChangeConsumerAsync(ConsumerSettings consumer, Func<IStreamGrain, Task<ConsumerChange?>> call)
     {
         var change = await CallAsync(call);
         if (change!.Outcome != ConsumerOutcome.Done)
@@ -234,6 +238,8 @@ public sealed class StreamLoader(ILoadTarget target, IGrainFactory grains, TimeP
             var reason = change.Outcome == ConsumerOutcome.TooMany ? "maximum consumers limit reached" : change.Reason;
             throw new InvalidDataException($"consumer {consumer.Name} cannot be created: {(string.IsNullOrEmpty(reason) ? "the stream refuses it" : reason)}");
         }
+
+        return change;
     }
 
     private async Task<StreamChange> UpdateAsync(Func<Task<StreamChange>> update)

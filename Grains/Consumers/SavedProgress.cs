@@ -102,6 +102,10 @@ internal static class SavedProgress
         };
     }
 
+    /// <summary>Whether a consumer has made the deliveries of a record from <see cref="Read"/>, and has all its messages pending.</summary>
+    public static bool IsHeldBy(SubscriptionState? consumer, SubscriptionRecord? saved) => consumer is not null && saved?.Deliveries == consumer.Deliveries
+        && saved.Pending.All(range => consumer.Pending.CountIn(new SequenceRange(range.First, range.Last)) > range.Last - range.First);
+
     /// <summary>Converts the progress in a file of nats-server.</summary>
     /// <param name="progress">The file.</param>
     /// <param name="settings">The consumer.</param>

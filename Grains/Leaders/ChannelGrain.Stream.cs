@@ -156,7 +156,14 @@ public sealed partial class ChannelGrain : IStreamGrain
             }
 
             RequireTime(arrived, timeLeft);
-            return await WithGroupAsync(await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent), channel);
+            var change = await deliveries.ConsumersOf(channel.Group)!.PutAsync(consumer, intent);
+            if (change.Outcome == ConsumerOutcome.Done && consumer.StartProgress is not null && channel.Stream?.Phase == StreamPhase.Migrating)
+            {
+                var saved = SavedProgress.Read(consumer, channel, channel.NowNanoseconds);
+                change = change with { HasProgress = await channel.QueryAsync(machine => SavedProgress.IsHeldBy(machine.FindConsumer(consumer.Name), saved)) };
+            }
+
+            return await WithGroupAsync(change, channel);
         });
     }
 

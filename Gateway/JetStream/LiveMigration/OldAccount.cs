@@ -101,12 +101,9 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
         List<string> lacking = [], unlisted = [];
         foreach (var (info, config) in consumers)
         {
+            // A leader may ignore the progress, and a later try keeps the consumer that it has made. So the start has to be right too.
             var settings = here.ToSettings(stream, info, config);
-            if (listed.Contains(info.Name))
-            {
-                settings = settings with { StartProgress = files[info.Name] };
-            }
-            else if (await here.TryRewindAsync(stream, info, config, settings) is { } earlier)
+            if (await here.TryRewindAsync(stream, info, config, settings) is { } earlier)
             {
                 settings = earlier;
                 rewound.Add(info.Name);
@@ -121,7 +118,7 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
                 unlisted.Add(info.Name);
             }
 
-            carried.Add(settings);
+            carried.Add(listed.Contains(info.Name) ? settings with { StartProgress = files[info.Name] } : settings);
         }
 
         return origins with

@@ -123,6 +123,33 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         Assert.Equal("4", (await waiting).Text);
     }
 
+    /// <summary>A consumer that exists takes no list of pending messages. Between the tries it gets message 3 by a filter that it then gives up.</summary>
+    [Fact]
+    public async Task Finish_is_refused_if_the_consumer_of_another_try_lacks_pending_messages()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await LeaveOfFormerFilterAsync(there, "S", acknowledges: false);
+        await there.PublishAsync("S.y", "3");
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "S");
+        await here.Connection.AskJetStreamAsync("STREAM.CREATE.RIVAL", """{"name":"RIVAL","subjects":["S.x"]}""");
+        for (var tries = 0; tries < 2; tries++)
+        {
+            Assert.Contains("but not these: S (subjects overlap", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
+        }
+
+        await here.Connection.AskJetStreamAsync("STREAM.DELETE.RIVAL");
+        Assert.Equal("3", await TakeAsync(there, "S", acknowledges: [false]));
+        await there.PutConsumerAsync("S", "\"filter_subject\":\"S.z\",");
+
+        Assert.Contains("c has not got its pending messages: delete it here", (await MirrorAsync(server, "finish")).Output, StringComparison.Ordinal);
+        await here.Connection.AskJetStreamAsync("CONSUMER.DELETE.S.c");
+        Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
+        Assert.Equal(3, (await here.Connection.AskJetStreamAsync("CONSUMER.INFO.S.c")).GetProperty("num_ack_pending").GetInt32());
+    }
+
     [Fact]
     public async Task Finish_is_refused_while_encrypted_messages_do_not_fit_their_stream()
     {

@@ -101,6 +101,16 @@ public sealed class StreamLoaderTests
         Assert.Equal((changes, created != 1), (string.Join(' ', ((Finder)_grains).Changes), refusal is InvalidDataException));
     }
 
+    /// <summary>A leader of an older version answers as this one does.</summary>
+    [Fact]
+    public async Task ConsumerWhoseLeaderDoesNotConfirmItsProgress_IsRefused()
+    {
+        _target.Stream = Copy with { Group = 7 };
+        var loader = StreamLoader.Resume(_target, _grains, TimeProvider.System, Copy, group: 7);
+        var refusal = await Assert.ThrowsAsync<InvalidDataException>(() => loader.CarryConsumerOverAsync(Consumer with { StartProgress = [22, 2] }));
+        Assert.Contains("has not got its pending messages", refusal.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>Stands for the grain factory, the grain of all streams, and the stream's leader.</summary>
     public class Finder : DispatchProxy
     {
