@@ -18,7 +18,12 @@ internal sealed class ImportedCopy(ImportedStream stream, ChannelStateMachine ma
     public void LinkSource(StreamSource source, LastCopied last, ImportedOrigin? origin)
     {
         // This cannot wait until the copy meets its origin: by then clients may have filled a new one beyond the position.
-        if (last.Sequence > 0 && (origin is null ? !stream.MayHaveOriginsElsewhere : IsReplaced(origin, last)))
+        if (origin is not null && FindCommonEnd(origin, last) is > 0 and var common)
+        {
+            var marks = new CopyMarks(origin.Incarnation, FindAcknowledged(source, origin, common), From: machine.LastSequence + 1);
+            Log([.. marks.ToRecords(source.Key), new SourcePosition { Source = source.Key, Sequence = common }]);
+        }
+        else if (last.Sequence > 0 && (origin is null ? !stream.MayHaveOriginsElsewhere : IsReplaced(origin, last)))
         {
             Log(new CopyMarks(OriginGroups.Lost, PassedTo: 0, From: 0).ToRecords(source.Key));
         }
@@ -51,6 +56,20 @@ internal sealed class ImportedCopy(ImportedStream stream, ChannelStateMachine ma
             ? last.Identity != identity
             : origin.Incarnation.Created > last.Timestamp && origin.Machine.FirstSequence <= last.Sequence
                 && origin.Log.TryFindByTime(last.Timestamp + 1, out var newer) && newer <= origin.Machine.FirstSequence);
+
+    /// <summary>
+    /// Where a source goes on whose origin has lost its last messages, as in a power cut; 0 for any other. Their sequences may have been given again since,
+    /// but only to messages that are newer than the last copy.
+    /// </summary>
+    private static ulong FindCommonEnd(ImportedOrigin origin, LastCopied last)
+    {
+        var isSame = last.Identity is { Length: > 0 } && origin.Stream.Identity is { } identity
+            ? last.Identity == identity
+            : origin.Incarnation.Created <= last.Shown;
+        return !isSame || last.Shown == 0 || last.Sequence <= origin.Machine.LastSequence ? 0
+            : origin.Log.TryFindByTime(last.Shown + 1, out var newer) ? newer - 1
+            : origin.Machine.LastSequence;
+    }
 
     private static ulong? FloorOf(ConsumerFile? progress) => progress?.Pending.Select(static sequence => sequence - 1).Append(progress.LastSent).Min();
 

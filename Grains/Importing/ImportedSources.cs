@@ -37,7 +37,7 @@ internal sealed class ImportedSources(StreamMessages? messages)
             last = new LastCopied(position, hasIdentity ? text[(text.LastIndexOf(' ') + 1)..].ToString() : null, timestamp, last.Highest);
         }
 
-        last = last with { Highest = Math.Max(last.Highest, position) };
+        last = last with { Highest = Math.Max(last.Highest, position), Shown = timestamp };
     }
 }
 
@@ -45,4 +45,8 @@ internal sealed class ImportedSources(StreamMessages? messages)
 /// <param name="Identity">That of the origin; null or empty before nats-server 2.15.</param>
 /// <param name="Timestamp">It was not copied later than this.</param>
 /// <param name="Highest">The highest position in any header. If that is above the sequence, it is one in an earlier origin.</param>
-internal readonly record struct LastCopied(ulong Sequence, string? Identity, long Timestamp, ulong Highest);
+internal readonly record struct LastCopied(ulong Sequence, string? Identity, long Timestamp, ulong Highest)
+{
+    /// <summary>It was not copied earlier than this: the time of the newest message from the source that the files have; 0 if they have none.</summary>
+    public long Shown { get; init; }
+}

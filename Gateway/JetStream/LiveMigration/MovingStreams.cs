@@ -146,6 +146,11 @@ internal sealed class MovingStreams(StreamRequests streams, IGrainFactory grains
         return false;
     }
 
+    /// <summary>The positions in its sources that the messages of a copy show.</summary>
+    /// <exception cref="IOException">The copy is gone.</exception>
+    public async Task<SourceOffset[]> ReadPositionsAsync(OldStream stream) =>
+        (await InspectAsync(stream, new StreamQuestion(WantsMemory: true))).Memory?.Sources ?? [];
+
     /// <summary>The messages of a copy behind one sequence, up to another, as they are stored.</summary>
     /// <exception cref="IOException">The copy is gone.</exception>
     public async IAsyncEnumerable<StoredMessage> ReadCopyAsync(OldStream stream, ulong after, ulong last)

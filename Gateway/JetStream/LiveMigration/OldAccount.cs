@@ -3,6 +3,7 @@ using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Import.Blocks;
 using Bayou.Records;
 
@@ -123,6 +124,7 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
         return origins with
         {
+            Marks = [.. origins.Marks.Concat(await MarkShortenedAsync(stream, all)).DistinctBy(static mark => mark.Key)],
             Consumers = [.. carried],
             Config = stream.Config,
             Bytes = stream.Bytes,
@@ -165,6 +167,17 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
     private static bool GetsMoreThanPending(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
         consumer.Delivered.Stream - MovingStreams.FloorOf(stream, consumer, config) > consumer.AckPendingCount;
+
+    /// <summary>Marks the origins that have lost their last messages as restored ones. A source then finds by the times which messages both have.</summary>
+    private async Task<IEnumerable<OriginMark>> MarkShortenedAsync(OldStream stream, IReadOnlyDictionary<string, OldStream?> all)
+    {
+        var config = MovingStreams.ReadStream(stream.Config);
+        var shown = config.Mirror is null && stream.Origins is not [] ? await here.ReadPositionsAsync(stream) : [];
+        return from source in config.Origins.Select(static origin => origin.ToSource())
+               let origin = source.IsLocal ? all.GetValueOrDefault(source.Name) : null
+               where Array.Exists(shown, at => (at.Source == source.Key || at.Source == source.Name) && at.Sequence > origin?.State.Last)
+               select new OriginMark(source.Name, source.Key, new StreamIncarnation(OriginGroups.Restored, origin!.Created), PassedTo: 0);
+    }
 
     /// <summary>
     /// Whether no pending message can be of a former filter: the present one selects all, or nats-server has made the consumer for a subscription of MQTT.

@@ -1,4 +1,5 @@
 using Bayou.ProcessTests.Backups;
+using Bayou.ProcessTests.Streams;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -280,6 +281,77 @@ public sealed class HistoryTests
 
         Task ExpectAsync(NatsConnection client, int count) =>
             Task.WhenAll(copies.Select(copy => Eventually.HoldsAsync(async () => (await client.StateOfAsync(copy)).Number("messages") == count)));
+    }
+
+    /// <summary>A power cut takes two of the four messages of each origin. One of them gives a sequence again while its copies are away.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    [Trait("Stage", "extended")]
+    public async Task Copies_of_an_origin_that_has_lost_its_last_messages_get_each_message_once(bool isLive)
+    {
+        using Site site = new(), other = new(more: $"bayou {{ mirror {{ servers: [ {Fleet.UrlsOf([site.Port])} ], jetstream: true }} }}");
+        var aside = Path.Combine(site.Store, "aside");
+        string[] origins = isLive ? ["S"] : ["S", "T"];
+        await using (var first = await site.StartNatsServerAsync())
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            foreach (var origin in origins)
+            {
+                await client.CreateStreamAsync(origin);
+                await client.CreateStreamAsync($"ALL{origin}", $$""","sources":[{"name":"{{origin}}"}]""");
+                await client.AskJetStreamAsync($"STREAM.CREATE.COPY{origin}", $$"""{"name":"COPY{{origin}}","mirror":{"name":"{{origin}}"} }""");
+                await PublishAsync(client, origin, "1234");
+                await ExpectAsync(client, origin, "1 2 3 4");
+            }
+
+            await first.InterruptAsync();
+        }
+
+        foreach (var file in origins.SelectMany(origin => Directory.GetFiles(site.FileOf(origin, "msgs"))))
+        {
+            var bytes = await File.ReadAllBytesAsync(file, TestContext.Current.CancellationToken);
+            File.Delete(file);
+            if (Path.GetExtension(file) == ".blk")
+            {
+                await File.WriteAllBytesAsync(file, bytes[..(bytes.Length / 2)], TestContext.Current.CancellationToken);
+            }
+        }
+
+        string[] away = isLive ? [] : ["ALLS", "ALLT", "COPYS", "COPYT"];
+        Array.ForEach(away, copy => Directory.Move(site.FileOf(copy, ""), aside + copy));
+        await using var nats = await site.StartNatsServerAsync();
+        if (!isLive)
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await PublishAsync(client, "T", "5");
+            await nats.InterruptAsync();
+            Array.ForEach(away, copy => Directory.Move(aside + copy, site.FileOf(copy, "")));
+        }
+
+        await using var bayou = await (isLive ? other : site).StartBayouAsync();
+        await Eventually.HoldsAsync(async () =>
+            !isLive || (await Programs.TryAsync([ServerProgram.Path, "mirror", "finish", "--server", bayou.Monitoring.ToString()])).ExitCode == 0);
+        await using var later = await NatsConnection.ConnectAsync(bayou.Port);
+        foreach (var origin in origins)
+        {
+            await PublishAsync(later, origin, "678");
+            await ExpectAsync(later, origin, origin == "S" ? "1 2 3 4 6 7 8" : "1 2 3 4 5 6 7 8");
+        }
+
+        static async Task PublishAsync(NatsConnection client, string origin, string payloads)
+        {
+            foreach (var payload in payloads)
+            {
+                await client.StoreAsync($"{origin}.a", $"{payload}");
+            }
+        }
+
+        static async Task ExpectAsync(NatsConnection client, string origin, string payloads)
+        {
+            await new StreamClient(client).ExpectAsync($"ALL{origin}", payloads);
+            await new StreamClient(client).ExpectAsync($"COPY{origin}", payloads);
+        }
     }
 
     [Fact]
