@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
-using Bayou.Gateway.JetStream.LiveMigration;
+using Bayou.Gateway.JetStream.OtherServers;
 using Bayou.Grains.Interfaces.Streams;
 using NATS.Client.Core;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Bayou.Gateway.JetStream.ExternalOrigins;
+using Bayou.Gateway.JetStream.OtherServers;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
@@ -20,14 +21,14 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
     private const ulong MaxComparedBytes = 16 << 20;
 
-    private readonly OldLists _lists = new(api);
+    private readonly RemoteLists _lists = new(api);
 
     public Task<Dictionary<string, OldStream?>> ListAsync(CancellationToken end) => _lists.ListAsync(end);
 
     public Task<OldStream?> FindAsync(string name, CancellationToken end) => _lists.FindAsync(name, end);
 
     public IAsyncEnumerable<StoredMessage[]> ReadAsync(OldStream stream, ulong after, CancellationToken end) =>
-        OldMessages.ReadAsync(api, stream, after, needsPayloads: true, end).Select(messages => messages.Select(stored.Seal).ToArray());
+        RemoteMessages.ReadAsync(api, stream, after, needsPayloads: true, end).Select(messages => messages.Select(stored.Seal).ToArray());
 
     public async IAsyncEnumerable<SequenceRange> ListRemovedAsync(OldStream stream, [EnumeratorCancellation] CancellationToken end)
     {
@@ -47,7 +48,7 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
         }
 
         var after = 0UL;
-        await foreach (var messages in OldMessages.ReadAsync(api, stream, after, needsPayloads: false, end))
+        await foreach (var messages in RemoteMessages.ReadAsync(api, stream, after, needsPayloads: false, end))
         {
             foreach (var sequence in messages.Select(static message => message.Sequence))
             {

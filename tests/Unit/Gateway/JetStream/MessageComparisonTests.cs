@@ -1,5 +1,5 @@
 using System.Text;
-using Bayou.Gateway.JetStream.LiveMigration;
+using Bayou.Gateway.JetStream.OtherServers;
 using Bayou.Grains.Interfaces.Streams;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;

@@ -4,10 +4,10 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 
-namespace Bayou.Gateway.JetStream.LiveMigration;
+namespace Bayou.Gateway.JetStream.OtherServers;
 
 /// <summary>Reads the lists of streams and consumers of another server.</summary>
-internal sealed class OldLists(RemoteApi api)
+internal sealed class RemoteLists(RemoteApi api)
 {
     public async Task<Dictionary<string, OldStream?>> ListAsync(CancellationToken end)
     {

@@ -3,7 +3,7 @@ using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Records;
 
-namespace Bayou.Gateway.JetStream.LiveMigration;
+namespace Bayou.Gateway.JetStream.OtherServers;
 
 /// <summary>
 /// Compares a stream with its restored copy on another server, by what clients can read and are still owed. A restore can succeed and count all messages,
@@ -30,7 +30,7 @@ public sealed class CopyComparison(IRemoteConnection original, IRemoteConnection
     {
         for (var begun = time.GetTimestamp(); ;)
         {
-            var unheard = (await new OldLists(_copy).ListUnheardAsync(end)).FindAll(pair => isMeant(pair.Copy) || isMeant(pair.Origin));
+            var unheard = (await new RemoteLists(_copy).ListUnheardAsync(end)).FindAll(pair => isMeant(pair.Copy) || isMeant(pair.Origin));
             if (unheard is [] || time.GetElapsedTime(begun) > MaxAttachTime)
             {
                 return unheard;
@@ -53,7 +53,7 @@ public sealed class CopyComparison(IRemoteConnection original, IRemoteConnection
             : await messages.FindDifferenceAsync(after: 0, last, end) ?? await CompareConsumersAsync(stream, copied, end);
         return (await FindAsync(_original)).State.Last != last ? "it got more messages while it was copied" : difference;
 
-        async Task<OldStream> FindAsync(RemoteApi api) => await new OldLists(api).FindAsync(name, end) ?? throw new IOException("it was deleted meanwhile");
+        async Task<OldStream> FindAsync(RemoteApi api) => await new RemoteLists(api).FindAsync(name, end) ?? throw new IOException("it was deleted meanwhile");
     }
 
     public async ValueTask DisposeAsync()
@@ -80,8 +80,8 @@ public sealed class CopyComparison(IRemoteConnection original, IRemoteConnection
         async Task<string?> FindAsync()
         {
             // The copy first, so that a message which expires in between is owed there and not here.
-            var copies = (await new OldLists(_copy).ListConsumersAsync(copied, end)).ToLookup(static consumer => consumer.Name, StringComparer.Ordinal);
-            foreach (var consumer in (await new OldLists(_original).ListConsumersAsync(stream, end)).Where(Lasts))
+            var copies = (await new RemoteLists(_copy).ListConsumersAsync(copied, end)).ToLookup(static consumer => consumer.Name, StringComparer.Ordinal);
+            foreach (var consumer in (await new RemoteLists(_original).ListConsumersAsync(stream, end)).Where(Lasts))
             {
                 if (copies[consumer.Name].FirstOrDefault() is not { } other)
                 {

@@ -4,13 +4,13 @@ using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Streams;
 
-namespace Bayou.Gateway.JetStream.LiveMigration;
+namespace Bayou.Gateway.JetStream.OtherServers;
 
 /// <summary>
-/// Reads the messages of a stream on the old server, and leaves them there. A consumer is fastest, but would remove them from a work queue or a stream of
+/// Reads the messages of a stream on another server, and leaves them there. A consumer is fastest, but would remove them from a work queue or a stream of
 /// interest. These streams, and the last messages of all others, are read by requests for single messages.
 /// </summary>
-internal static class OldMessages
+internal static class RemoteMessages
 {
     /// <summary>A consumer is made for more sequences than this.</summary>
     private const ulong Backlog = 1000;

@@ -3,7 +3,7 @@ using Bayou.Gateway.JetStream.ExternalOrigins;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
 
-namespace Bayou.Gateway.JetStream.LiveMigration;
+namespace Bayou.Gateway.JetStream.OtherServers;
 
 /// <summary>Reads the messages of a stream behind one sequence, up to another.</summary>
 internal delegate IAsyncEnumerable<StoredMessage> MessageReader(ulong after, ulong last);
@@ -24,7 +24,7 @@ internal sealed class MessageComparison(MessageReader original, MessageReader co
 
     /// <summary>Reads another server as its clients do.</summary>
     public static MessageReader ReaderOf(RemoteApi api, OldStream stream, CancellationToken end) => (after, last) =>
-        OldMessages.ReadAsync(api, stream with { State = stream.State with { Last = last } }, after, needsPayloads: true, end)
+        RemoteMessages.ReadAsync(api, stream with { State = stream.State with { Last = last } }, after, needsPayloads: true, end)
             .SelectMany(static messages => messages).TakeWhile(message => message.Sequence <= last);
 
     /// <summary>Describes a difference behind one sequence, up to another; null if there is none.</summary>
