@@ -96,8 +96,8 @@ internal sealed class BlockSurvey
     public long Bytes { get; private set; }
 
     /// <summary>
-    /// The range of the messages for which <c>max_msgs</c> or <c>max_bytes</c> leaves no room, if the stream may have had some of them in the place of
-    /// newer ones; else null. The files do not show which, and a restart of nats-server drops them all.
+    /// The range of the messages for which a limit leaves no room, if the stream may have had some of them in the place of newer ones; else null. The files
+    /// do not show which, and a restart of nats-server drops them too.
     /// </summary>
     public (ulong First, ulong Last)? DroppedInDoubt { get; private set; }
 
@@ -205,7 +205,7 @@ internal sealed class BlockSurvey
         if (_isFull)
         {
             PushedOut?.Invoke(record);
-            DroppedInDoubt = _mayKeepGone ? (record.Sequence, DroppedInDoubt?.Last ?? record.Sequence) : null;
+            NoteDropped(record, isInDoubt: _mayKeepGone);
         }
 
         if (_isFull || IsRemoved?.Invoke(record.Sequence) == true)
@@ -226,6 +226,9 @@ internal sealed class BlockSurvey
             (Count, Bytes) = (Count + 1, Bytes + record.Length);
         }
     }
+
+    private void NoteDropped(in BlockRecord record, bool isInDoubt) =>
+        DroppedInDoubt = isInDoubt ? (record.Sequence, DroppedInDoubt?.Last ?? record.Sequence) : DroppedInDoubt;
 
     private bool IsReplacedByDeleted(in BlockRecord record)
     {
@@ -314,6 +317,8 @@ internal sealed class BlockSurvey
             PushedOut?.Invoke(record);
         }
 
+        // The newer message may be one whose deletion 2.9 had yet to note.
+        NoteDropped(record, isInDoubt: isOver && HasBlockIndexes);
         return isOver;
     }
 }

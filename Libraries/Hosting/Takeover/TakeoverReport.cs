@@ -57,7 +57,7 @@ internal static class TakeoverReport
 
         if (source.Messages?.DroppedInDoubt is var (first, final))
         {
-            parts.Add($"Beyond max_msgs or max_bytes before a kill, or only now that replaced messages are back: {first} to {final}");
+            parts.Add($"Beyond a limit before a kill, or only now that removed messages are back: {first} to {final}");
         }
 
         if (source.Consumers.Count - tally.Stream.Consumers.Count is > 0 and var leftOut)

@@ -17,7 +17,7 @@ public sealed class LimitTests
     private const int Steps = 20;
 
     [Fact]
-    [Trait("Stage", "extended")]
+    [Trait("Stage", "long")]
     public async Task No_message_is_lost_that_a_restart_of_nats_server_keeps_and_any_other_is_named()
     {
         using var site = new Site();
