@@ -71,7 +71,7 @@ public sealed class LocalFiles : IStoreFiles
     {
         // By its name, a link would have a time of its own.
         using var file = Open(path);
-        return UnixTime.ToNanoseconds(File.GetLastWriteTimeUtc(file));
+        return UnixTime.ToNanoseconds(new DateTimeOffset(File.GetLastWriteTimeUtc(file), TimeSpan.Zero));
     }
 
     /// <summary>
