@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json;
 using Xunit;
 using static Bayou.TestKit.Nats.ShownStreams;
 
@@ -6,8 +7,8 @@ namespace Bayou.ProcessTests.Takeover;
 
 /// <summary>The messages of a server, and those that each consumer has yet to deliver, by the lines of an <see cref="Observation"/>.</summary>
 /// <param name="lines">Those lines.</param>
-/// <param name="floors">The ack floors that the server has shown before.</param>
-internal sealed class Holdings(List<string> lines, IReadOnlyDictionary<(string Stream, string Consumer), long>? floors = null)
+/// <param name="infos">What the server has shown of each consumer before.</param>
+internal sealed class Holdings(List<string> lines, IReadOnlyDictionary<(string Stream, string Consumer), JsonElement>? infos = null)
 {
     /// <summary>Messages, ends, known ids and settings. Times of creation and numbers of deliveries may change in a move.</summary>
     private readonly HashSet<string> _facts = [.. lines.Where(static line =>
@@ -25,7 +26,7 @@ internal sealed class Holdings(List<string> lines, IReadOnlyDictionary<(string S
         .Where(static line => line.Split(' ')[1] != "consumer").Select(static line => NameOf(StreamOf(line))).Distinct();
 
     /// <summary>Whether a consumer that goes on at its ack floor here would get a message.</summary>
-    public bool IsAboveFloor(Debt debt) => debt.Sequence > floors![(debt.Stream, debt.Consumer)];
+    public bool IsAboveFloor(Debt debt) => debt.Sequence > infos![(debt.Stream, debt.Consumer)].GetProperty("ack_floor").Number("stream_seq");
 
     /// <summary>Requires that a copy has the same messages and settings as this original, and delivers all that it would.</summary>
     /// <param name="copy">The copy.</param>
@@ -48,9 +49,12 @@ internal sealed class Holdings(List<string> lines, IReadOnlyDictionary<(string S
             .Where(stream => isJudged(stream.Key)).SelectMany(static stream => stream.Take(4)).Select(line => $"{fault} {line}");
 
         IEnumerable<string> Name(string fault, IEnumerable<Debt> debts) => debts.Where(debt => isJudged(debt.Stream))
-            .GroupBy(static debt => $"{debt.Stream} consumer {debt.Consumer} ", static debt => debt.Sequence)
-            .Select(one => $"{fault} {string.Join(' ', one)}: {lines.Find(line => line.Contains($"/{one.Key}settings", StringComparison.Ordinal)) ?? one.Key}");
+            .GroupBy(static debt => (debt.Stream, debt.Consumer), static debt => debt.Sequence)
+            .Select(one => $"{fault} {string.Join(' ', one)}: {one.Key}\n  original: {Describe(one.Key)}\n  copy: {copy.Describe(one.Key)}");
     }
+
+    private string Describe((string Stream, string Consumer) key) => $"{infos?.GetValueOrDefault(key)} gets " + string.Join(", ", lines
+        .Select(line => line.Split($"/{key.Stream} consumer {key.Consumer} gets ")).Where(static parts => parts.Length > 1).Select(static parts => parts[1]));
 
     /// <summary>
     /// In Bayou a job goes to the consumer that has its subject now, and in nats-server also to the one that had it. So the jobs of the queue whose filters
@@ -62,12 +66,23 @@ internal sealed class Holdings(List<string> lines, IReadOnlyDictionary<(string S
         foreach (var words in lines.Select(static line => line.Split(' ')).Where(static words => words is [_, "consumer", _, "gets", ..]))
         {
             var debt = new Debt(NameOf(words[0]), words[2], long.Parse(words[^4], CultureInfo.InvariantCulture));
+            if (IsOfFormerChoice(lines, words))
+            {
+                continue;
+            }
+
             if (debt.Stream != RandomReaders.Queue || filters.Contains($"\"{words[^1]}\"", StringComparison.Ordinal))
             {
                 yield return debt.Stream == RandomReaders.Queue ? debt with { Consumer = "" } : debt;
             }
         }
     }
+
+    /// <summary>Until it restarts, nats-server still makes first deliveries of the last values that a consumer has chosen by a former filter.</summary>
+    private static bool IsOfFormerChoice(List<string> lines, string[] delivery) => delivery[^3] == "1"
+        && lines.Find(line => line.StartsWith($"{delivery[0]} consumer {delivery[2]} settings ", StringComparison.Ordinal)) is { } settings
+        && settings.Contains("\"last_per_subject\" filter_subject", StringComparison.Ordinal)
+        && !settings.Contains($"\"{delivery[^1]}\"", StringComparison.Ordinal);
 
     private static string NameOf(string stream) => stream.Split('/')[1];
 }

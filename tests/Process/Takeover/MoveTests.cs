@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -129,7 +130,7 @@ public sealed class MoveTests : IAsyncDisposable
         Assert.Empty(failed.Except([RandomReaders.Forgetful, .. Site.IsNats29 ? moved.WithGaps : []])
             .Where(name => !copies.IsHeldUp(name) && !(Site.IsNats29 && name.StartsWith(RandomCopies.Prefix, StringComparison.Ordinal))).ToList());
 
-        bool MayRepeat(Debt debt) => readers.GivesUp(debt.Consumer) || readers.IsSavedInPart(debt.Consumer)
+        bool MayRepeat(Debt debt) => readers.GivesUp(debt.Consumer) || readers.IsSavedInPart(debt.Consumer) || readers.IsWithheld(debt)
             || Names(warnings, "older ones too", $"{debt.Stream} > {debt.Consumer}")
             || (Names(warnings, "later ones again", $"{debt.Stream} > {debt.Consumer}") && original.IsAboveFloor(debt));
     }
@@ -137,12 +138,12 @@ public sealed class MoveTests : IAsyncDisposable
     private async Task<Holdings> ObserveAsync(ServerProcess server, string[] leftOut)
     {
         var client = await ConnectAsync(server);
-        var floors = new Dictionary<(string, string), long>();
+        var infos = new Dictionary<(string, string), JsonElement>();
         foreach (var stream in (await client.AskJetStreamAsync("STREAM.NAMES")).GetProperty("streams").EnumerateArray())
         {
             foreach (var consumer in (await client.AskJetStreamAsync($"CONSUMER.LIST.{stream}")).GetProperty("consumers").EnumerateArray())
             {
-                floors[($"{stream}", $"{consumer.GetProperty("name")}")] = consumer.GetProperty("ack_floor").Number("stream_seq");
+                infos[($"{stream}", $"{consumer.GetProperty("name")}")] = consumer;
             }
         }
 
@@ -150,7 +151,7 @@ public sealed class MoveTests : IAsyncDisposable
 
         // A job that one consumer has now given back may go to another that was asked before.
         var queue = new Observation(client, "$G") { Includes = name => name == RandomReaders.Queue && !leftOut.Contains(name) };
-        return new([.. seen, .. (await queue.OfStreamsAndConsumersAsync()).Where(static line => line.Split(' ')[1] == "consumer")], floors);
+        return new([.. seen, .. (await queue.OfStreamsAndConsumersAsync()).Where(static line => line.Split(' ')[1] == "consumer")], infos);
     }
 
     private async Task<NatsConnection> ConnectAsync(ServerProcess server)

@@ -42,6 +42,13 @@ internal sealed class RandomReaders(int seed)
         && (settings.Contains("last_per_subject", StringComparison.Ordinal)
             || (Site.IsNats29 && settings.Contains("ack_policy\":\"all", StringComparison.Ordinal)));
 
+    /// <summary>
+    /// Whether a consumer has never got a message that its present filter selects, and that only the memory of nats-server keeps from it. That saves late
+    /// what a former filter has passed over. And once a filter is removed, 2.15 counts no new messages, and answers a pull that does not wait with none.
+    /// </summary>
+    public bool IsWithheld(Debt debt) =>
+        _readers.Exists(reader => reader.Name == debt.Consumer && reader.LastGot < debt.Sequence && debt.Sequence <= reader.WithheldTo);
+
     public async Task RunAsync(NatsConnection client, int steps)
     {
         foreach (var (name, settings) in Streams)
@@ -117,6 +124,7 @@ internal sealed class RandomReaders(int seed)
     {
         foreach (var delivery in reader.IsIdle ? [] : await client.PullAsync(reader.Stream, reader.Name, _random.Next(1, 4)))
         {
+            reader.LastGot = Math.Max(reader.LastGot, Observation.SequenceOf(delivery));
             switch (_random.Next(10))
             {
                 case < 4:
@@ -144,7 +152,11 @@ internal sealed class RandomReaders(int seed)
         }
 
         await ConsumeAsync(client, reader);
-        await TryPutAsync(client, reader, DrawFilter(reader.Stream));
+        var former = reader.Filter;
+        if (await TryPutAsync(client, reader, DrawFilter(reader.Stream)) && reader.Filter != former)
+        {
+            reader.WithheldTo = reader.Filter.Length == 0 && !Site.IsNats29 ? long.MaxValue : (await client.StateOfAsync(reader.Stream)).Number("last_seq");
+        }
     }
 
     private async Task AnswerLateAsync(NatsConnection client)
@@ -170,5 +182,9 @@ internal sealed class RandomReaders(int seed)
     private sealed record Reader(string Stream, string Name, string Settings, bool GivesUp, bool IsIdle)
     {
         public string Filter { get; set; } = "";
+
+        public long LastGot { get; set; }
+
+        public long WithheldTo { get; set; }
     }
 }
