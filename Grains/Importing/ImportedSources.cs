@@ -47,6 +47,6 @@ internal sealed class ImportedSources(StreamMessages? messages)
 /// <param name="Highest">The highest position in any header. If that is above the sequence, it is one in an earlier origin.</param>
 internal readonly record struct LastCopied(ulong Sequence, string? Identity, long Timestamp, ulong Highest)
 {
-    /// <summary>It was not copied earlier than this: the time of the newest message from the source that the files have; 0 if they have none.</summary>
+    /// <summary>The time of the newest message from the source that the files have, and so no later than the last copy; 0 if they have none.</summary>
     public long Shown { get; init; }
 }
