@@ -1,8 +1,10 @@
 using System.Runtime.CompilerServices;
 using Bayou.Gateway.JetStream.ExternalOrigins;
+using Bayou.Gateway.JetStream.OtherServers;
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Loading;
 using Bayou.Import.Blocks;
 using Bayou.Records;
 
@@ -19,14 +21,14 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
     private const ulong MaxComparedBytes = 16 << 20;
 
-    private readonly OldLists _lists = new(api);
+    private readonly RemoteLists _lists = new(api);
 
     public Task<Dictionary<string, OldStream?>> ListAsync(CancellationToken end) => _lists.ListAsync(end);
 
     public Task<OldStream?> FindAsync(string name, CancellationToken end) => _lists.FindAsync(name, end);
 
     public IAsyncEnumerable<StoredMessage[]> ReadAsync(OldStream stream, ulong after, CancellationToken end) =>
-        OldMessages.ReadAsync(api, stream, after, needsPayloads: true, end).Select(messages => messages.Select(stored.Seal).ToArray());
+        RemoteMessages.ReadAsync(api, stream, after, needsPayloads: true, end).Select(messages => messages.Select(stored.Seal).ToArray());
 
     public async IAsyncEnumerable<SequenceRange> ListRemovedAsync(OldStream stream, [EnumeratorCancellation] CancellationToken end)
     {
@@ -46,7 +48,7 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
         }
 
         var after = 0UL;
-        await foreach (var messages in OldMessages.ReadAsync(api, stream, after, needsPayloads: false, end))
+        await foreach (var messages in RemoteMessages.ReadAsync(api, stream, after, needsPayloads: false, end))
         {
             foreach (var sequence in messages.Select(static message => message.Sequence))
             {
@@ -96,31 +98,34 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
                 && (ulong)saved.Pending.Count >= one.Info.AckPendingCount && (ulong)saved.Redeliveries.Count >= one.Info.RedeliveredCount)
             .Select(static one => one.Info.Name).ToHashSet(StringComparer.Ordinal);
         var byFloor = ofClients.FindAll(one => !listed.Contains(one.Info.Name));
-        var unlisted = unsure.Select(static one => one.Info.Name).Except(listed, StringComparer.Ordinal).ToHashSet(StringComparer.Ordinal);
-        var (carried, rewound, lacking) = (new List<ConsumerSettings>(), new HashSet<string>(StringComparer.Ordinal), new List<string>());
+        var doubtful = unsure.Select(static one => one.Info.Name).Except(listed, StringComparer.Ordinal).ToHashSet(StringComparer.Ordinal);
+        var (carried, rewound) = (new List<ConsumerSettings>(), new HashSet<string>(StringComparer.Ordinal));
+        List<string> lacking = [], unlisted = [];
         foreach (var (info, config) in consumers)
         {
+            // A leader may ignore the progress, and a later try keeps the consumer that it has made. So the start has to be right too.
             var settings = here.ToSettings(stream, info, config);
-            if (listed.Contains(info.Name))
-            {
-                settings = settings with { StartProgress = files[info.Name] };
-            }
-            else if (await here.TryRewindAsync(stream, info, config, settings) is { } earlier)
+            if (await here.TryRewindAsync(stream, info, config, settings) is { } earlier)
             {
                 settings = earlier;
                 rewound.Add(info.Name);
             }
 
-            if (unlisted.Contains(info.Name) && !await here.SelectsAsync(stream, settings, info.PendingCount + info.AckPendingCount))
+            if (doubtful.Contains(info.Name) && !await here.SelectsAsync(stream, settings, info.PendingCount + info.AckPendingCount))
             {
                 lacking.Add(info.Name);
             }
+            else if (doubtful.Contains(info.Name) && !await IsFloorEnoughAsync(stream, info, config))
+            {
+                unlisted.Add(info.Name);
+            }
 
-            carried.Add(settings);
+            carried.Add(listed.Contains(info.Name) ? settings with { StartProgress = files[info.Name] } : settings);
         }
 
         return origins with
         {
+            Marks = [.. origins.Marks.Concat(await MarkShortenedAsync(stream, all)).DistinctBy(static mark => mark.Key)],
             Consumers = [.. carried],
             Config = stream.Config,
             Bytes = stream.Bytes,
@@ -144,8 +149,10 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
     /// lies behind messages that were given up, which a stream of interest or a work queue has to keep.
     /// </summary>
     private static bool MayOweMoreThanItsFloorShows(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
-        (consumer.AckPendingCount > 0 && config.Filters is not ([] or [">"]))
-        || (stream.RemovesAcknowledged && config.MaxDeliveries > 0 && consumer.RedeliveredCount > 0);
+        (consumer.AckPendingCount > 0 && config.Filters is not ([] or [">"])) || MayHaveGivenUp(stream, consumer, config);
+
+    private static bool MayHaveGivenUp(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
+        stream.RemovesAcknowledged && config.MaxDeliveries > 0 && consumer.RedeliveredCount > 0;
 
     /// <summary>Whether a nats-server follows its retained messages by this consumer, which it does for as long as it runs.</summary>
     private static bool IsOfMqttServer(OldStream stream, RemoteConsumer consumer) =>
@@ -161,6 +168,24 @@ internal sealed class OldAccount(string account, RemoteApi api, MovingStreams he
 
     private static bool GetsMoreThanPending(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
         consumer.Delivered.Stream - MovingStreams.FloorOf(stream, consumer, config) > consumer.AckPendingCount;
+
+    /// <summary>Marks the origins that have lost their last messages as restored ones. A source then finds by the times which messages both have.</summary>
+    private async Task<IEnumerable<OriginMark>> MarkShortenedAsync(OldStream stream, IReadOnlyDictionary<string, OldStream?> all)
+    {
+        var config = MovingStreams.ReadStream(stream.Config);
+        var shown = config.Mirror is null && stream.Origins is not [] ? await here.ReadPositionsAsync(stream) : [];
+        return from source in config.Origins.Select(static origin => origin.ToSource())
+               let origin = source.IsLocal ? all.GetValueOrDefault(source.Name) : null
+               where Array.Exists(shown, at => (at.Source == source.Key || at.Source == source.Name) && at.Sequence > origin?.State.Last)
+               select new OriginMark(source.Name, source.Key, new StreamIncarnation(OriginGroups.Restored, origin!.Created), PassedTo: 0);
+    }
+
+    /// <summary>
+    /// Whether no pending message can be of a former filter: the present one selects all, or nats-server has made the consumer for a subscription of MQTT.
+    /// Equal counts prove nothing, since an acknowledged message that comes again may stand in for one that is missing.
+    /// </summary>
+    private async Task<bool> IsFloorEnoughAsync(OldStream stream, RemoteConsumer consumer, ConsumerConfig config) =>
+        !MayHaveGivenUp(stream, consumer, config) && (ServerStreams.IsOfMqtt(stream.Name) || await here.HasOnlyAsync(stream, config.Filters));
 
     /// <summary>Whether nats-server made the consumer for a mirror or source of the same account. Here it would only keep every message.</summary>
     private bool IsOfLocalCopy(ConsumerConfig config, OldStream stream, IReadOnlyDictionary<string, OldStream?> all) =>

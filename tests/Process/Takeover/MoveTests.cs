@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -59,15 +60,18 @@ public sealed class MoveTests : IAsyncDisposable
         return failed;
     }
 
-    /// <summary>Returns the warnings.</summary>
-    private static async Task<string> FinishAsync(ServerProcess bayou)
+    /// <summary>Returns the warnings, and whether it took force. Before 2.15 a backup lacks the consumers in memory, and only they may be refused.</summary>
+    private static async Task<(string Warnings, bool IsForced)> FinishAsync(ServerProcess bayou)
     {
+        string[] finish = [ServerProgram.Path, "mirror", "finish", "--server", bayou.Monitoring.ToString()];
         var (exitCode, output) = await Streams.ConfiguredServers.UntilAsync(
-            () => Programs.TryAsync([ServerProgram.Path, "mirror", "finish", "--server", bayou.Monitoring.ToString()]),
+            () => Programs.TryAsync(finish),
             static result => !((string[])["Ask again", "not copied yet", "still being published"]).Any(result.Output.Contains));
         Note(output);
-        Assert.True(exitCode == 0, output);
-        return output;
+        var refused = output.Split(' ').Zip(output.Split(' ').Skip(1)).Where(static words => words.Second == ">").Select(static words => words.First);
+        var isForced = exitCode != 0 && Site.NatsVersion.Minor < 15 && refused.Distinct().SequenceEqual([RandomReaders.Forgetful]);
+        Assert.True(exitCode == 0 || isForced, output);
+        return (isForced ? await Programs.RunAsync([.. finish, "--force"]) : output, isForced);
     }
 
     /// <summary>Whether a warning has a name, or a list of names that is cut short.</summary>
@@ -95,7 +99,7 @@ public sealed class MoveTests : IAsyncDisposable
             bayou = await _fleet.KeepAsync(Old.StartBayouAsync());
         }
 
-        var warnings = way == Way.Live ? await FinishAsync(bayou) : "";
+        var (warnings, isForced) = way == Way.Live ? await FinishAsync(bayou) : ("", false);
         var failedIn = way == Way.Copy ? await CopyAsync(nats, bayou) : [];
         var again = await _fleet.KeepAsync(_fleet.Sites[2].StartNatsServerAsync());
         string[] failed = [.. failedIn, .. await CopyAsync(bayou, again)];
@@ -117,9 +121,7 @@ public sealed class MoveTests : IAsyncDisposable
         var original = await ObserveAsync(nats, []);
         var changed = original.FindChanged(before).ToList();
         Note($"Changed on nats-server: {string.Join(' ', changed)}");
-
-        // Before 2.15 a backup lacks the consumers in memory, and finish says so.
-        changed.AddRange(Site.NatsVersion.Minor < 15 && warnings.Contains("lists no pending", StringComparison.Ordinal) ? [RandomReaders.Forgetful] : []);
+        changed.AddRange(isForced ? [RandomReaders.Forgetful] : []);
         original.AssertKeptBy(moved, $"Bayou after the way {way}", name => !failedIn.Contains(name) && !changed.Contains(name), MayRepeat);
         original.AssertKeptBy(back, "nats-server after the way back", name => !failed.Contains(name) && !changed.Contains(name),
             debt => moved.IsAboveFloor(debt) || readers.GivesUp(debt.Consumer));
@@ -128,7 +130,7 @@ public sealed class MoveTests : IAsyncDisposable
         Assert.Empty(failed.Except([RandomReaders.Forgetful, .. Site.IsNats29 ? moved.WithGaps : []])
             .Where(name => !copies.IsHeldUp(name) && !(Site.IsNats29 && name.StartsWith(RandomCopies.Prefix, StringComparison.Ordinal))).ToList());
 
-        bool MayRepeat(Debt debt) => readers.GivesUp(debt.Consumer) || readers.IsSavedInPart(debt.Consumer)
+        bool MayRepeat(Debt debt) => readers.GivesUp(debt.Consumer) || readers.IsSavedInPart(debt.Consumer) || readers.IsWithheld(debt)
             || Names(warnings, "older ones too", $"{debt.Stream} > {debt.Consumer}")
             || (Names(warnings, "later ones again", $"{debt.Stream} > {debt.Consumer}") && original.IsAboveFloor(debt));
     }
@@ -136,12 +138,12 @@ public sealed class MoveTests : IAsyncDisposable
     private async Task<Holdings> ObserveAsync(ServerProcess server, string[] leftOut)
     {
         var client = await ConnectAsync(server);
-        var floors = new Dictionary<(string, string), long>();
+        var infos = new Dictionary<(string, string), JsonElement>();
         foreach (var stream in (await client.AskJetStreamAsync("STREAM.NAMES")).GetProperty("streams").EnumerateArray())
         {
             foreach (var consumer in (await client.AskJetStreamAsync($"CONSUMER.LIST.{stream}")).GetProperty("consumers").EnumerateArray())
             {
-                floors[($"{stream}", $"{consumer.GetProperty("name")}")] = consumer.GetProperty("ack_floor").Number("stream_seq");
+                infos[($"{stream}", $"{consumer.GetProperty("name")}")] = consumer;
             }
         }
 
@@ -149,7 +151,7 @@ public sealed class MoveTests : IAsyncDisposable
 
         // A job that one consumer has now given back may go to another that was asked before.
         var queue = new Observation(client, "$G") { Includes = name => name == RandomReaders.Queue && !leftOut.Contains(name) };
-        return new([.. seen, .. (await queue.OfStreamsAndConsumersAsync()).Where(static line => line.Split(' ')[1] == "consumer")], floors);
+        return new([.. seen, .. (await queue.OfStreamsAndConsumersAsync()).Where(static line => line.Split(' ')[1] == "consumer")], infos);
     }
 
     private async Task<NatsConnection> ConnectAsync(ServerProcess server)
