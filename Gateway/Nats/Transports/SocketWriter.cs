@@ -7,8 +7,8 @@ using Bayou.Records.Network;
 namespace Bayou.Gateway.Transports;
 
 /// <summary>
-/// Takes the place of Kestrel's output pipe, which TLS writes to. Kestrel closes the socket when a write fails, and so drops the input that is still in it. Here
-/// the failure is only noted, and the read loop finds the end behind that input.
+/// Takes the place of Kestrel's output pipe, which TLS writes to. Kestrel closes the socket when a write fails, and so drops the input that is still in it.
+/// Here the failure is only noted, and the read loop finds the end behind that input.
 /// </summary>
 internal sealed class SocketWriter(ISocket socket, ArrivedInput arrived) : PipeWriter
 {
