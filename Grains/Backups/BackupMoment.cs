@@ -43,6 +43,20 @@ internal sealed class BackupMoment(
     /// <summary>Returns the channels with their pins. The caller releases them, by the id of the backup.</summary>
     public async Task<Generation> FixAsync()
     {
+        try
+        {
+            return await SearchAsync();
+        }
+        catch
+        {
+            // The caller never learns the id, and the pins would hold up erasures and compactions until they lapse.
+            await holders.ReleaseAllAsync(_id);
+            throw;
+        }
+    }
+
+    private async Task<Generation> SearchAsync()
+    {
         var (begun, listed) = (time.GetTimestamp(), await list());
         if (holders.Older is { } older)
         {

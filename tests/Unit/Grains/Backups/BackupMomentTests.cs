@@ -48,6 +48,18 @@ public sealed class BackupMomentTests
         Assert.Equal(3, listCount);
     }
 
+    [Fact]
+    public async Task SearchThatFails_LeavesNoPin()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        var pins = fixture.Host.Pins;
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => FixAsync(fixture, (backup, round) => pins.Pin(backup, round, fixture.Channel, hasStopped: false), FailOncePinned));
+        Assert.Equal(0, pins.Count);
+
+        bool FailOncePinned() => pins.Count > 0 ? throw new TimeoutException() : true;
+    }
+
     private Task<Generation> FixAsync(ConsumerFixture fixture, Action<string, int> pin, Func<bool> hasStream)
     {
         var (host, group, grains) = (fixture.Host, fixture.Channel.Group.Value, DispatchProxy.Create<IGrainFactory, Leaders>());
