@@ -54,6 +54,18 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
         }
     }
 
+    /// <summary>The compactions that are still to be done, oldest first.</summary>
+    public IReadOnlyList<CompactionOrder> Orders
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _orders];
+            }
+        }
+    }
+
     public ulong LastSequence => Messages.Last;
 
     /// <summary>Whether the channel was deleted.</summary>
@@ -227,13 +239,20 @@ internal sealed class PostgresChannelLog(GroupId group, MessageRange messages, M
     {
         lock (_gate)
         {
-            var order = CompactionOrder.Of(logIndex, first, last, floor, dead, isErasure);
-            _orders.Enqueue(order);
-            _newestOrder = order.Generation;
+            AddOrder(CompactionOrder.Of(logIndex, first, last, floor, dead, isErasure));
             _deadBytes = isErasure ? _deadBytes : 0;
         }
 
         ordered(isErasure);
+    }
+
+    internal void AddOrder(CompactionOrder order)
+    {
+        lock (_gate)
+        {
+            _orders.Enqueue(order);
+            _newestOrder = order.Generation;
+        }
     }
 
     /// <summary>The oldest compaction order, once a checkpoint covers its log entry and a restart no longer needs the dead rows; otherwise null.</summary>

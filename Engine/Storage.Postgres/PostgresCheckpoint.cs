@@ -3,7 +3,7 @@ using Bayou.Records;
 namespace Bayou.Storage.Postgres;
 
 /// <summary>A checkpoint in progress: it writes the groups' rows, after which the rows that they supersede can be removed.</summary>
-internal sealed class PostgresCheckpoint(IReadOnlyList<GroupId> dirty, Func<GroupId, MessageRange> messagesOf, Action<IReadOnlyList<GroupRow>> complete)
+internal sealed class PostgresCheckpoint(IReadOnlyList<GroupId> dirty, Func<GroupCheckpoint, GroupRow> rowOf, Action<IReadOnlyList<GroupRow>> complete)
     : ICheckpoint
 {
     private readonly List<GroupRow> _groups = [];
@@ -12,7 +12,7 @@ internal sealed class PostgresCheckpoint(IReadOnlyList<GroupId> dirty, Func<Grou
 
     public void Add(GroupCheckpoint group)
     {
-        var added = new GroupRow(group.Group, group.HardState, group.AppliedIndex, group.AppliedTerm, group.State, messagesOf(group.Group));
+        var added = rowOf(group);
         lock (_groups)
         {
             _groups.Add(added);

@@ -13,12 +13,16 @@ internal sealed class PostgresRecovery
     /// <summary>The messages of each group at its last checkpoint.</summary>
     public Dictionary<GroupId, MessageRange> Messages { get; } = [];
 
+    /// <summary>The groups whose last checkpoint has compactions that were still to be done.</summary>
+    public List<GroupRow> Compacting { get; } = [];
+
     /// <summary>Reads all groups and entries, and notes the index of each group's newest entry in <paramref name="newest"/>.</summary>
     public static PostgresRecovery Read(IStoreDatabase database, Dictionary<GroupId, ulong> newest)
     {
         var (recovery, (rows, stored)) = (new PostgresRecovery(), database.ReadGroups());
         var logs = stored.ToLookup(static row => row.Group, static row => row.Entry);
         recovery.All.AddRange(rows.Select(static row => row.Group));
+        recovery.Compacting.AddRange(rows.Where(static row => row is { IsDeleted: false, Orders.Count: > 0 }));
         foreach (var row in rows.Where(static row => !row.IsDeleted))
         {
             var (entries, applied) = (logs[row.Group].ToList(), row.AppliedIndex);

@@ -74,6 +74,15 @@ public sealed class PostgresStore : ISiloStore
 
         Groups = recovery.Recovered;
         _recovered = new(recovery.Messages);
+        foreach (var row in recovery.Compacting)
+        {
+            _checkedIn[row.Group] = row.AppliedIndex;
+            foreach (var order in row.Orders)
+            {
+                LogOf(row.Group).AddOrder(order);
+            }
+        }
+
         _sweeper.Note(recovery.All);
         _isBlank = Groups.Count == 0;
         if (_isBlank)
@@ -197,14 +206,7 @@ public sealed class PostgresStore : ISiloStore
     }
 
     /// <inheritdoc/>
-    public IChannelLog OpenLog(GroupId group) =>
-        _logs.GetOrAdd(
-            group,
-            static (key, store) => new Lazy<PostgresChannelLog>(
-                () => new PostgresChannelLog(
-                    key, store._recovered.GetValueOrDefault(key, MessageRange.Empty), store._messages, store._tails,
-                    isUrgent => store.OnOrdered(key, isUrgent))),
-            this).Value;
+    public IChannelLog OpenLog(GroupId group) => LogOf(group);
 
     /// <inheritdoc/>
     public void Import(GroupId group, in RecordBatch batch, ulong logIndex)
@@ -236,7 +238,7 @@ public sealed class PostgresStore : ISiloStore
             var dirty = _dirty;
             _dirty = [];
             _bytes = 0;
-            return new PostgresCheckpoint([.. dirty.Order()], MessagesOf, groups => Complete(dirty, groups));
+            return new PostgresCheckpoint([.. dirty.Order()], RowOf, groups => Complete(dirty, groups));
         }
     }
 
@@ -383,17 +385,29 @@ public sealed class PostgresStore : ISiloStore
     private static string SchemaOf(PostgresStoreOptions options) =>
         new NpgsqlConnectionStringBuilder(options.ConnectionString).SearchPath is { Length: > 0 } path ? path : StoreSchema.DefaultName;
 
-    private MessageRange MessagesOf(GroupId group) =>
-        _logs.TryGetValue(group, out var log) ? log.Value.Messages : _recovered.GetValueOrDefault(group, MessageRange.Empty);
+    private PostgresChannelLog LogOf(GroupId group) =>
+        _logs.GetOrAdd(
+            group,
+            static (key, store) => new Lazy<PostgresChannelLog>(
+                () => new PostgresChannelLog(
+                    key, store._recovered.GetValueOrDefault(key, MessageRange.Empty), store._messages, store._tails,
+                    isUrgent => store.OnOrdered(key, isUrgent))),
+            this).Value;
 
-    private void Complete(IEnumerable<GroupId> dirty, IReadOnlyList<GroupRow> groups)
+    private GroupRow RowOf(GroupCheckpoint group)
     {
-        if (!_writer.Write([.. groups.Select(static group => new RowChange.PutGroup(group))], outlastsOutage: !_isStarted))
-        {
-            // The checkpoint is written when the database is back. Nothing depends on it, and a stopping server must not wait for it.
-            return;
-        }
+        var log = _logs.GetValueOrDefault(group.Group)?.Value;
+        var messages = log?.Messages ?? _recovered.GetValueOrDefault(group.Group, MessageRange.Empty);
+        return new GroupRow(group.Group, group.HardState, group.AppliedIndex, group.AppliedTerm, group.State, messages) { Orders = log?.Orders ?? [] };
+    }
 
+    /// <summary>In an outage the checkpoint is written when the database is back. A stopping server must not wait for that.</summary>
+    private void Complete(IEnumerable<GroupId> dirty, IReadOnlyList<GroupRow> groups) =>
+        _writer.Write([.. groups.Select(static group => new RowChange.PutGroup(group))], outlastsOutage: !_isStarted, () => OnCheckedIn(dirty, groups));
+
+    /// <summary>On the writer's thread: begins the work that has waited for a checkpoint.</summary>
+    private void OnCheckedIn(IEnumerable<GroupId> dirty, IReadOnlyList<GroupRow> groups)
+    {
         foreach (var group in groups)
         {
             _checkedIn[group.Group] = group.AppliedIndex;

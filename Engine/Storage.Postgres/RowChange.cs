@@ -17,26 +17,26 @@ internal abstract record RowChange
     {
         private const string Upsert = """
             INSERT INTO ReplicatedGroup
-                (GroupId, Term, Vote, CommitIndex, AppliedIndex, AppliedTerm, State, FirstSequence, LastSequence, LastLogIndex, KeptSequence)
-            VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)
+                (GroupId, Term, Vote, CommitIndex, AppliedIndex, AppliedTerm, State, FirstSequence, LastSequence, LastLogIndex, KeptSequence, Orders)
+            VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11, $12)
             ON CONFLICT (GroupId) DO UPDATE SET
                 Term = greatest(ReplicatedGroup.Term, excluded.Term),
                 Vote = CASE WHEN ReplicatedGroup.Term > excluded.Term THEN ReplicatedGroup.Vote ELSE excluded.Vote END,
                 CommitIndex = greatest(ReplicatedGroup.CommitIndex, excluded.CommitIndex), AppliedIndex = excluded.AppliedIndex,
                 AppliedTerm = excluded.AppliedTerm, State = excluded.State, FirstSequence = excluded.FirstSequence,
                 LastSequence = excluded.LastSequence, LastLogIndex = excluded.LastLogIndex,
-                KeptSequence = excluded.KeptSequence
+                KeptSequence = excluded.KeptSequence, Orders = excluded.Orders
             WHERE NOT ReplicatedGroup.IsDeleted
             """;
 
-        public override long Footprint => base.Footprint + Row.State.Length;
+        public override long Footprint => base.Footprint + Row.State.Length + Row.Orders.Sum(static order => order.EncodedBytes);
 
         public override Statement ToStatement() => new(
             Upsert,
             (long)Row.Group.Value, (long)Row.HardState.Term, (long)Row.HardState.Vote, (long)Row.HardState.Commit,
             (long)Row.AppliedIndex, (long)Row.AppliedTerm, Row.State,
             (long)Row.Messages.First, (long)Row.Messages.Last, (long)Row.Messages.LastLogIndex,
-            Row.Messages.Kept < Row.Messages.First ? (long)Row.Messages.Kept : 0L);
+            Row.Messages.Kept < Row.Messages.First ? (long)Row.Messages.Kept : 0L, Row.EncodeOrders());
     }
 
     public sealed record PutVote(GroupId Group, StoredHardState State) : RowChange

@@ -12,7 +12,7 @@ internal sealed class StoreDatabase(NpgsqlDataSource database, long epoch, Guid 
 
     private const string Groups = """
         SELECT GroupId, Term, Vote, CommitIndex, AppliedIndex, AppliedTerm, State, FirstSequence, LastSequence, LastLogIndex, IsDeleted, LostCount,
-            CASE WHEN KeptSequence > 0 THEN KeptSequence ELSE FirstSequence END AS KeptSequence
+            CASE WHEN KeptSequence > 0 THEN KeptSequence ELSE FirstSequence END AS KeptSequence, Orders
         FROM ReplicatedGroup ORDER BY GroupId
         """;
 
@@ -107,6 +107,7 @@ internal sealed class StoreDatabase(NpgsqlDataSource database, long epoch, Guid 
             new MessageRange(Number("FirstSequence"), Number("LastSequence"), Number("LastLogIndex"), Number("KeptSequence")));
         return new(new GroupId(Number("GroupId")), hardState, Number("AppliedIndex"), Number("AppliedTerm"), row.GetFieldValue<byte[]>("State"), messages)
         {
+            Orders = GroupRow.DecodeOrders(row.GetFieldValue<byte[]>("Orders")),
             IsDeleted = row.GetBoolean("IsDeleted"),
             LostCount = Number("LostCount"),
         };

@@ -95,5 +95,8 @@ internal static class StoreSchema
 
         // Trimmed messages from this sequence on are kept. 0, as the first release leaves it, means none.
         "ALTER TABLE ReplicatedGroup ADD KeptSequence bigint NOT NULL DEFAULT 0",
+
+        // Earlier releases leave the column as it is. An order does no harm if it is carried out again, since its messages stay dead.
+        "ALTER TABLE ReplicatedGroup ADD Orders bytea NOT NULL DEFAULT ''",
     ];
 }

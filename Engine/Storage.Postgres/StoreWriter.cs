@@ -124,17 +124,20 @@ internal sealed class StoreWriter : IDisposable
         }
     }
 
-    /// <summary>Queues changes, and blocks until they are durable. False if it does not wait out an outage; they are then written after it.</summary>
-    public bool Write(IReadOnlyList<RowChange> changes, bool outlastsOutage = true)
+    /// <summary>
+    /// Queues changes, and blocks until they are durable. If it does not wait out an outage, they are written after it. <paramref name="written"/> is called
+    /// in either case.
+    /// </summary>
+    public void Write(IReadOnlyList<RowChange> changes, bool outlastsOutage = true, Action? written = null)
     {
         var isDone = false;
         Add(new StoreTask(Write: null, changes, () =>
         {
+            written?.Invoke();
             Volatile.Write(ref isDone, true);
             _threads.Wake();
         }));
         _threads.Wait(() => Volatile.Read(ref isDone) || (_isAway && !outlastsOutage), Timeout.InfiniteTimeSpan);
-        return Volatile.Read(ref isDone);
     }
 
     /// <summary>Writes what is queued, says that the store is free, and ends.</summary>

@@ -40,7 +40,9 @@ internal sealed class ChannelCompaction(ChannelReplica channel, IChannelLog log,
         var range = isErasure
             ? log.PlanErasure(channel.Machine.Erasing.NextInside(0))
             : log.PlanCompaction(channel.Machine.Bytes, (first, last) => channel.Tail!.Stream?.Needs(first, last, now) == true);
-        if (range is { } found)
+
+        // The entry ends all erasures up to its range, and so would end one unseen that is below the range and is applied first.
+        if (range is { } found && !(isErasure && channel.Tail!.Erasures.Any(sequence => sequence < found.First)))
         {
             _compactionNext = services.Now + CompactionTimeout;
             var compact = new Compact { First = found.First, Last = found.Last, IsErasure = isErasure };
@@ -59,10 +61,11 @@ internal sealed class ChannelCompaction(ChannelReplica channel, IChannelLog log,
     }
 
     /// <summary>As the leader: tells the log how many of its bytes were deleted, for planning compactions. Erasures are not counted: they never wait.</summary>
-    public void CountRemoved(Remove removed)
+    public void OnRemoved(Remove removed)
     {
         if (removed.IsErasure)
         {
+            channel.Tail!.Erasures.TryDequeue(out _);
             return;
         }
 

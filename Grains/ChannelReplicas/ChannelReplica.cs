@@ -497,7 +497,7 @@ public sealed partial class ChannelReplica : IReplicatedStateMachine
     {
         if (_tail is not null)
         {
-            Compaction.CountRemoved(removed);
+            Compaction.OnRemoved(removed);
         }
 
         _log.TrimTo(_machine.FirstSequence, removed.Remains?.KeptFrom ?? 0);

@@ -47,6 +47,9 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
     /// <summary>The messages of <see cref="DeletionProposal"/>s that are not applied yet.</summary>
     public List<ulong> Deleting => field ??= [];
 
+    /// <summary>The lowest sequence of each erasure that is proposed and not applied yet, oldest first.</summary>
+    public Queue<ulong> Erasures => field ??= new();
+
     public ChannelLimits Limits { get; set; } = limits;
 
     /// <inheritdoc/>
@@ -162,6 +165,11 @@ internal sealed class LeaderTail(ChannelStateMachine machine, IChannelLog log, C
         foreach (var (first, last) in RemovedRuns.Read(entry))
         {
             _removed.Add(first, last);
+        }
+
+        if (entry.IsErasure)
+        {
+            Erasures.Enqueue(RemovedRuns.Read(entry).First().First);
         }
 
         _bytes -= entry.Bytes;

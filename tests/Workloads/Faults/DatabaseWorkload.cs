@@ -13,27 +13,30 @@ public sealed class DatabaseWorkload(World world) : Workload(world)
     /// <summary>The name under which the ledger counts the outages.</summary>
     public const string Outages = "faults: of a database";
 
-    private readonly List<Server> _servers = [];
+    /// <summary>The servers whose stores are in databases.</summary>
+    public List<Server> Servers { get; } = [];
 
-    public override bool Fits => World.Stage.Offers(StageFault.Database) && World.Options is { IsSoak: false, Trucks: 0 } && Singles.Count > 0;
+    public override bool Fits => FitsInto(World);
 
-    private List<Server> Singles => [.. World.Sites.Where(static site => site.Processes.Count == 1).Select(static site => site.Processes[0])];
+    public static bool FitsInto(World world) =>
+        world.Stage.Offers(StageFault.Database) && world.Options is { IsSoak: false, Trucks: 0 } && SinglesOf(world).Count > 0;
 
     public override void Configure()
     {
-        var first = Random.Pick(Singles);
-        _servers.AddRange(Singles.Where(server => server == first || Random.Chance(0.7)));
-        foreach (var server in _servers)
+        var singles = SinglesOf(World);
+        var first = Random.Pick(singles);
+        Servers.AddRange(singles.Where(server => server == first || Random.Chance(0.7)));
+        foreach (var server in Servers)
         {
             // Not for its site, whose backups are restored into files.
             var streaming = server.Settings.Block("streaming");
             (streaming["store"], streaming["sql"]) = ("sql", new JsonObject { ["driver"] = "postgres", ["source"] = server.Machine.Database.Source });
         }
 
-        Tell($"has the stores of {string.Join(", ", _servers)}");
+        Tell($"has the stores of {string.Join(", ", Servers)}");
     }
 
-    public override Task RunAsync() => Task.WhenAll(_servers.Select(async server =>
+    public override Task RunAsync() => Task.WhenAll(Servers.Select(async server =>
     {
         // Each outage has its own numbers, so that leaving one out changes little of the rest.
         for (var pause = Random.Pick(1, 2, 5); await PauseAsync(pause);)
@@ -41,6 +44,9 @@ public sealed class DatabaseWorkload(World world) : Workload(world)
             await HitAsync(server, new Random(Random.Next()));
         }
     }));
+
+    private static List<Server> SinglesOf(World world) =>
+        [.. world.Sites.Where(static site => site.Processes.Count == 1).Select(static site => site.Processes[0])];
 
     private async Task HitAsync(Server server, Random random)
     {

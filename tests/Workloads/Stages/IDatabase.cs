@@ -17,6 +17,9 @@ public interface IDatabase
 
     /// <summary>Ends the outage, or the wait for its beginning.</summary>
     void Recover();
+
+    /// <summary>Whether a row of messages has these bytes, as a search with SQL would find them.</summary>
+    bool Holds(ReadOnlyMemory<byte> bytes);
 }
 
 public enum DatabaseFault

@@ -9,11 +9,11 @@ internal sealed class DrawnStream
 {
     private readonly Workload _workload;
 
-    public DrawnStream(Workload workload, string name, DrawnStream? beside = null)
+    public DrawnStream(Workload workload, string name, DrawnStream? beside = null, Site? site = null)
     {
         var random = workload.Random;
         (_workload, Name, Root) = (workload, name, name.ToLowerInvariant());
-        (Site, Account) = (beside?.Site ?? random.Pick(workload.World.Sites), beside?.Account ?? random.Pick(workload.World.Accounts));
+        (Site, Account) = (site ?? beside?.Site ?? random.Pick(workload.World.Sites), beside?.Account ?? random.Pick(workload.World.Accounts));
         Owner = beside?.Owner ?? Connect("owner");
         Config = new JsonObject
         {

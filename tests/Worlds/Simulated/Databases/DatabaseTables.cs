@@ -17,6 +17,8 @@ internal sealed class DatabaseTables(Guid silo)
     /// <summary>The number of the owner's last transaction.</summary>
     public long LastTransaction { get; set; }
 
+    public IEnumerable<BatchRow> Batches => _batches.Values.SelectMany(static rows => rows.Values);
+
     public ClaimedStore Claim()
     {
         LastTransaction = 0;

@@ -39,6 +39,8 @@ internal sealed class SimulatedDatabase(SimulatedStage stage, string name) : IDa
         Recovered?.Invoke();
     }
 
+    public bool Holds(ReadOnlyMemory<byte> bytes) => Tables.Batches.Any(row => row.Data.AsSpan().IndexOf(bytes.Span) >= 0);
+
     /// <summary>Counts a transaction that has just been sent, which may begin an outage.</summary>
     public void Notice(StoreBatch batch)
     {
