@@ -36,6 +36,9 @@ public abstract class Workload
     /// <summary>Share of the fitting worlds that have it.</summary>
     public virtual double Share => 0.3;
 
+    /// <summary>Whether its checks hold only if nothing fails but what it breaks itself. A database then has no outages.</summary>
+    public virtual bool NeedsCalm => false;
+
     /// <summary>Adds users and settings, before any server starts.</summary>
     public virtual void Configure()
     {

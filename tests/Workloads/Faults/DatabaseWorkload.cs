@@ -36,7 +36,7 @@ public sealed class DatabaseWorkload(World world) : Workload(world)
         Tell($"has the stores of {string.Join(", ", Servers)}");
     }
 
-    public override Task RunAsync() => Task.WhenAll(Servers.Select(async server =>
+    public override Task RunAsync() => World.Workloads.Any(static other => other.NeedsCalm) ? Task.CompletedTask : Task.WhenAll(Servers.Select(async server =>
     {
         // Each outage has its own numbers, so that leaving one out changes little of the rest.
         for (var pause = Random.Pick(1, 2, 5); await PauseAsync(pause);)

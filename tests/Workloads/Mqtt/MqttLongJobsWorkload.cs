@@ -21,6 +21,9 @@ public sealed class MqttLongJobsWorkload(World world) : Workload(world)
 
     public override bool Fits => World.Sites.Count == 1 && World.Slowness == 1;
 
+    /// <summary>The checks count the clients that the server disconnects, and the seconds until then. A store that refuses ends connections too.</summary>
+    public override bool NeedsCalm => true;
+
     public override void Configure()
     {
         World.Main.Settings.Block("mqtt")["max_waiting"] = MaxWaiting;
