@@ -21,8 +21,9 @@ public interface IChannelGrain : IGrainWithStringKey
     ValueTask<PublishResult> PublishAsync(BatchBytes batch);
 
     /// <summary>Makes no subscription once <paramref name="timeLeft"/> is over: its client has had an error, and could not close it.</summary>
+    /// <remarks>With a <paramref name="group"/>, only that channel of this name is meant: <see cref="Refusals.UnknownChannel"/> if it is deleted.</remarks>
     [Alias("Subscribe")]
-    Task<SubscribeResult> SubscribeAsync(SubscribeRequest request, TimeSpan? timeLeft = null);
+    Task<SubscribeResult> SubscribeAsync(SubscribeRequest request, TimeSpan? timeLeft = null, ulong? group = null);
 
     /// <summary>Ends a member's subscription; null, or the error text for the client.</summary>
     [Alias("Unsubscribe")]

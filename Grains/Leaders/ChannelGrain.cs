@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
+using Bayou.Records;
 using Bayou.Records.Retries;
 using Bayou.Replication;
 using Orleans.Runtime.Placement;
@@ -62,9 +63,14 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         return result;
     }
 
-    public Task<SubscribeResult> SubscribeAsync(SubscribeRequest request, TimeSpan? timeLeft = null) => LeadAsync(async () =>
+    public Task<SubscribeResult> SubscribeAsync(SubscribeRequest request, TimeSpan? timeLeft = null, ulong? group = null) => LeadAsync(async () =>
     {
         var arrived = time.GetTimestamp();
+        if (group is { } meant && await IsDeletedAsync(new GroupId(meant)))
+        {
+            return SubscribeResult.Refused(Refusals.UnknownChannel);
+        }
+
         var opened = await OpenAsync();
         if (opened.Error is { } error)
         {
@@ -72,6 +78,11 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         }
 
         _channel = opened.Channel!;
+        if (group is not null && group != _channel.Group.Value)
+        {
+            throw new ReplicaUnavailableException($"This server has another {Name.Described}.");
+        }
+
         await _channel.RequireLeadingAsync();
         RequireTime(arrived, timeLeft);
         return await Subscriptions.SubscribeAsync(request);
@@ -173,6 +184,17 @@ public sealed partial class ChannelGrain(ReplicaHost host, SiloDirectory silos, 
         }
 
         return await host.LocateAsync(Name);
+    }
+
+    private async Task<bool> IsDeletedAsync(GroupId group)
+    {
+        if (host.FindChannel(Name)?.Group == group)
+        {
+            return false;
+        }
+
+        await host.Metadata.PassBarrierAsync();
+        return await host.Metadata.QueryAsync(machine => machine.IsDeleted(group));
     }
 
     /// <summary>Moves this activation to the leader's silo. Calls that arrive meanwhile are forwarded there.</summary>

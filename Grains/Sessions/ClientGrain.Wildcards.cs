@@ -22,8 +22,14 @@ public sealed partial class ClientGrain
     /// <summary>Members, by ack secret, whose client does not know yet that it is subscribed. They start by themselves after ten seconds.</summary>
     private readonly Dictionary<ulong, List<SubscribeResult>> _untold = [];
 
+    /// <summary>The channels that each subscription has met, by ack secret.</summary>
+    private readonly Dictionary<ulong, MetChannels> _met = [];
+
     /// <summary>Subscriptions that ended while they were joining channels, and may still have members on some.</summary>
     private readonly List<WildcardSubscription> _abandoned = [];
+
+    /// <summary>Subscriptions whose end has failed and was completed later, for a client that repeats its request.</summary>
+    private readonly List<WildcardSubscription> _left = [];
 
     /// <summary>Cancelled when this activation ends. From then on Orleans throws at each use of its state.</summary>
     private readonly CancellationTokenSource _deactivated = new();
@@ -97,27 +103,53 @@ public sealed partial class ClientGrain
                 return Refusals.UnknownClient;
             }
 
-            var wildcard = State.Wildcards.Values.FirstOrDefault(known => known.Request.Inbox == request.Inbox || known.AckInbox.ToString() == request.Inbox);
-            if (wildcard is null)
+            if (State.Wildcards.Values.FirstOrDefault(IsMeant) is not { } wildcard)
             {
-                return Refusals.InvalidSubscription;
+                return _left.RemoveAll(IsMeant) > 0 ? null : Refusals.InvalidSubscription;
+            }
+
+            if (wildcard is { IsQueueGroup: true, DurableKey: not null })
+            {
+                // Stored first, or members that leave at the same time would each leave the durable's row to the other.
+                wildcard = wildcard with { Leaving = request.Remove ? WildcardLeaving.Unsubscribes : WildcardLeaving.Closes };
+                State.Wildcards[wildcard.Request.AckSecret] = wildcard;
+                _isUnsaved = true;
             }
 
             try
             {
-                await LeaveAsync(wildcard, request.Remove, endsRow: request.Remove);
+                await EndAskedAsync(wildcard, request.Remove);
                 return null;
             }
-            catch (Exception) when (!_deactivated.IsCancellationRequested)
+            catch (Exception) when (wildcard.Leaving is not null && !_deactivated.IsCancellationRequested)
             {
-                // The store may still have it, so the repeated request must find it too.
-                _isUnsaved |= State.Wildcards.TryAdd(wildcard.Request.AckSecret, wildcard);
+                // The other members count on its end, so that does not wait for the client.
+                FollowChannels();
+                _unsettled.TrySetResult();
                 throw;
             }
         }
         finally
         {
             _changing.Release();
+        }
+
+        bool IsMeant(WildcardSubscription known) => known.Request.Inbox == request.Inbox || known.AckInbox.ToString() == request.Inbox;
+    }
+
+    /// <summary>Ends a subscription at its client's request.</summary>
+    private async Task EndAskedAsync(WildcardSubscription wildcard, bool remove)
+    {
+        try
+        {
+            await SaveAsync();
+            await LeaveAsync(wildcard, remove, endsRow: remove);
+        }
+        catch (Exception) when (!_deactivated.IsCancellationRequested)
+        {
+            // The store may still have it, so the next try must find it too.
+            _isUnsaved |= State.Wildcards.TryAdd(wildcard.Request.AckSecret, wildcard);
+            throw;
         }
     }
 
@@ -147,7 +179,9 @@ public sealed partial class ClientGrain
             return Refusals.TooManyChannels;
         }
 
-        State.Wildcards.Add(wildcard.Request.AckSecret, wildcard with { BegunAt = begunAt ?? matches.Newest.Value });
+        var stored = wildcard with { BegunAt = begunAt ?? matches.Newest.Value, MetTo = matches.Newest.Value, Met = matches.Channels.Count };
+        State.Wildcards.Add(wildcard.Request.AckSecret, stored);
+        _met[wildcard.Request.AckSecret] = new MetChannels(stored, matches);
         await SaveAsync(hasChanged: true);
         return null;
     }
@@ -179,7 +213,10 @@ public sealed partial class ClientGrain
     /// </summary>
     private async Task<string?> BeginAsync(WildcardSubscription wildcard, Func<bool> isLate)
     {
-        var joined = await JoinAsync(wildcard);
+        var matches = await MatchAsync(wildcard);
+        var joined = await MeetAsync(wildcard, matches) is { } successor
+            ? new Joined(matches, [(successor, Refusals.UnknownChannel)])
+            : await JoinAsync(wildcard, matches);
         var error = joined.Refusals.Count == 0 ? null : joined.Refusals[0].Error;
         var newDurable = IsWanted() && wildcard.DurableKey is { } durable && await durables.ResumeAsync(durable) is null ? durable : null;
         if (newDurable is not null && !await durables.TryMakeRoomAsync())
@@ -208,32 +245,56 @@ public sealed partial class ClientGrain
         bool IsWanted() => error is null && !isLate();
     }
 
-    /// <summary>Subscribes on the matching channels that the subscription has not joined yet. Takes as long as the slowest channel.</summary>
-    private async Task<Joined> JoinAsync(WildcardSubscription wildcard)
+    /// <summary>The matching channels that the subscription has not joined yet.</summary>
+    private Task<WildcardChannels.Matches> MatchAsync(WildcardSubscription wildcard) =>
+        channels.MatchAsync(wildcard.Pattern, new GroupId(wildcard.JoinedTo ?? 0));
+
+    /// <summary>Under the lock: stores that a subscription is about to join channels, or returns one of them that it must not join.</summary>
+    private async Task<string?> MeetAsync(WildcardSubscription wildcard, WildcardChannels.Matches matches)
     {
-        var matches = await channels.MatchAsync(wildcard.Pattern, new GroupId(wildcard.JoinedTo ?? 0));
+        var secret = wildcard.Request.AckSecret;
+        if (!State.Wildcards.TryGetValue(secret, out var stored))
+        {
+            return null;
+        }
+
+        var met = _met[secret] = _met.GetValueOrDefault(secret) ?? new MetChannels(stored, await channels.MatchAsync(stored.Pattern));
+        if (met.FindSuccessor(stored, matches) is { } successor)
+        {
+            return successor;
+        }
+
+        var counted = met.Add(stored, matches);
+        State.Wildcards[secret] = counted ?? stored;
+        await SaveAsync(hasChanged: counted is not null);
+        return null;
+    }
+
+    /// <summary>Subscribes on channels. Takes as long as the slowest.</summary>
+    private async Task<Joined> JoinAsync(WildcardSubscription wildcard, WildcardChannels.Matches matches)
+    {
         foreach (var (_, channel) in matches.Channels.TakeLast(matches.Excess))
         {
             LogRefused(Id, wildcard.Pattern, channel, Refusals.TooManyChannels);
         }
 
         var answers = await Task.WhenAll(matches.Channels.SkipLast(matches.Excess).Select(async channel =>
-            (channel.Value, Error: await JoinAsync(wildcard.RequestFor(channel.Key), channel.Value))));
+            (channel.Value, Error: await JoinAsync(wildcard.RequestFor(channel.Key), channel.Value, channel.Key))));
         return new Joined(matches, [.. answers.Where(static answer => answer.Error is not null).Select(static answer => (answer.Value, answer.Error!))]);
     }
 
     /// <summary>Records up to which group a subscription has joined channels.</summary>
     private async Task NoteAsync(WildcardSubscription wildcard, Joined joined)
     {
-        State.Wildcards[wildcard.Request.AckSecret] = wildcard with { JoinedTo = joined.Matches.Newest.Value };
+        State.Wildcards[wildcard.Request.AckSecret] = State.Wildcards[wildcard.Request.AckSecret] with { JoinedTo = joined.Matches.Newest.Value };
         await SaveAsync(hasChanged: joined.Matches.Channels.Count > 0 || wildcard.JoinedTo is null);
     }
 
-    /// <summary>Subscribes on one channel; null, or the channel's refusal.</summary>
-    private async Task<string?> JoinAsync(SubscribeRequest request, string channel)
+    /// <summary>Subscribes on one channel, unless that is deleted by now; null, or the channel's refusal.</summary>
+    private async Task<string?> JoinAsync(SubscribeRequest request, string channel, GroupId group)
     {
         await TellEarlierEndAsync(channel);
-        var member = await channels.SubscribeAsync(channel, request);
+        var member = await channels.SubscribeAsync(channel, group, request);
         if (member.Error is null)
         {
             if (_untold.TryGetValue(request.AckSecret, out var untold))
@@ -246,7 +307,7 @@ public sealed partial class ClientGrain
             }
         }
 
-        return member.Error;
+        return member.Error == Refusals.UnknownChannel ? null : member.Error;
     }
 
     /// <summary>Ends a subscription. The row of its durable goes first: left behind by a failure, it would hold up every new work queue for good.</summary>
@@ -258,14 +319,16 @@ public sealed partial class ClientGrain
         }
 
         await LeaveChannelsAsync(wildcard, remove);
-        _untold.Remove(wildcard.Request.AckSecret);
-        State.Wildcards.Remove(wildcard.Request.AckSecret);
-        await SaveAsync(hasChanged: true);
         if (endsRow && wildcard.IsQueueGroup)
         {
-            // Members that leave at the same time have each seen the other.
+            // Other members may have closed meanwhile, so that this one was the last on the channels.
             await durables.EndAsync(wildcard);
         }
+
+        _untold.Remove(wildcard.Request.AckSecret);
+        _met.Remove(wildcard.Request.AckSecret);
+        State.Wildcards.Remove(wildcard.Request.AckSecret);
+        await SaveAsync(hasChanged: true);
     }
 
     /// <summary>
@@ -383,10 +446,25 @@ public sealed partial class ClientGrain
             return;
         }
 
+        var matches = await MatchAsync(wildcard);
+        if (await MeetArrivalsAsync(wildcard, matches) is { } successor)
+        {
+            // Only a new subscription has a new ack inbox, and only the end of its session makes a client ask for one.
+            LogSuccessor(Id, wildcard.Pattern, successor);
+            await CloseAsync(wildcard.Request.Session);
+            return;
+        }
+
+        if (!State.Wildcards.ContainsKey(secret))
+        {
+            // It has ended meanwhile, so the channels have not been checked.
+            return;
+        }
+
         try
         {
             // No lock is held, so the client may do other things meanwhile.
-            var joined = await JoinAsync(wildcard);
+            var joined = await JoinAsync(wildcard, matches);
             foreach (var (channel, error) in joined.Refusals)
             {
                 LogRefused(Id, wildcard.Pattern, channel, error);
@@ -403,20 +481,40 @@ public sealed partial class ClientGrain
         }
     }
 
-    /// <summary>Finds a subscription that has begun, and ends one that never did; null if the subscription is gone.</summary>
+    /// <summary>Finds a subscription that has begun, and ends one that never did or is leaving; null if the subscription is gone.</summary>
     private async Task<WildcardSubscription?> FindBegunAsync(ulong secret)
     {
         await _changing.WaitAsync();
         try
         {
-            if (!State.Wildcards.TryGetValue(secret, out var wildcard) || wildcard.JoinedTo is not null)
+            if (!State.Wildcards.TryGetValue(secret, out var wildcard) || wildcard is { JoinedTo: not null, Leaving: null })
             {
                 return wildcard;
+            }
+
+            if (wildcard.Leaving is { } leaving)
+            {
+                await EndAskedAsync(wildcard, remove: leaving == WildcardLeaving.Unsubscribes);
+                _left.Add(wildcard);
+                return null;
             }
 
             // Subscribing failed halfway, and the client was refused. If the request comes again, it starts from scratch.
             await LeaveAsync(wildcard, remove: false);
             return null;
+        }
+        finally
+        {
+            _changing.Release();
+        }
+    }
+
+    private async Task<string?> MeetArrivalsAsync(WildcardSubscription wildcard, WildcardChannels.Matches matches)
+    {
+        await _changing.WaitAsync();
+        try
+        {
+            return await MeetAsync(wildcard, matches);
         }
         finally
         {
@@ -451,4 +549,8 @@ public sealed partial class ClientGrain
 
     [LoggerMessage(2112, LogLevel.Warning, "[Client:{Client}] Wildcard subscription to {Pattern} leaves out channel {Channel}: {Reason}")]
     private partial void LogRefused(ClientId client, string pattern, string channel, string reason);
+
+    [LoggerMessage(2116, LogLevel.Warning,
+        "[Client:{Client}] Closing it, so that it subscribes to {Pattern} again: its late acks for a deleted channel could count for the new {Channel}")]
+    private partial void LogSuccessor(ClientId client, string pattern, string channel);
 }

@@ -364,6 +364,7 @@ public sealed partial class ClientGrain(
         try
         {
             await gateways.EndSessionAsync(ended);
+            await Task.WhenAll(State.Wildcards.Values.Where(static one => one.Leaving == WildcardLeaving.Unsubscribes).Select(durables.EndAsync));
             var subscribed = (await ListChannelsAsync()).ToList();
             if (!AllSilosSweep)
             {
@@ -389,6 +390,8 @@ public sealed partial class ClientGrain(
             else
             {
                 _untold.Clear();
+                _met.Clear();
+                _left.Clear();
                 _lastEpoch = ended.Session.Value;
                 _unsettled.TrySetResult();
                 StartSweeps();

@@ -65,8 +65,8 @@ public sealed class WildcardChannels(ReplicaHost host, IGrainFactory grains, Tim
     }
 
     /// <summary>Subscribes on a channel. The member receives after <see cref="StartAsync"/>.</summary>
-    internal Task<SubscribeResult> SubscribeAsync(string channel, SubscribeRequest request) =>
-        CallAsync(() => grains.GetChannel(channel).SubscribeAsync(request));
+    internal Task<SubscribeResult> SubscribeAsync(string channel, GroupId group, SubscribeRequest request) =>
+        CallAsync(() => grains.GetChannel(channel).SubscribeAsync(request, group: group.Value));
 
     internal Task<string?> UnsubscribeAsync(string channel, UnsubscribeRequest request) =>
         CallAsync(() => grains.GetChannel(channel).UnsubscribeAsync(request));

@@ -55,7 +55,7 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
     /// <summary>Records a new durable. If another member of its queue group was faster, that row stays, and holds nearly the same values.</summary>
     public Task BeginAsync(string durable, ulong newest) => host.Metadata.PutRowAsync(RowPrefix + durable, expectedVersion: 0, ValueOf(newest, Today));
 
-    /// <summary>Forgets the durable of a subscription that is being removed, unless another member of its queue group still uses it.</summary>
+    /// <summary>Forgets the durable of a subscription that is being removed, unless another member of its queue group uses it and is not leaving.</summary>
     public async Task EndAsync(WildcardSubscription leaving)
     {
         if (leaving.DurableKey is { } durable && await host.Metadata.ReadRowAsync(RowPrefix + durable) is { } row
@@ -89,7 +89,8 @@ public sealed partial class WildcardDurables(ReplicaHost host, SessionDirectory 
     private async Task<HashSet<string>> ListUsedAsync(WildcardSubscription? except = null) =>
     [
         .. (await sessions.ListAsync()).Values.SelectMany(static session => session.Wildcards.Values)
-            .Where(wildcard => wildcard.Request.AckSecret != except?.Request.AckSecret).Select(static wildcard => wildcard.DurableKey).OfType<string>(),
+            .Where(wildcard => wildcard.Leaving is null && wildcard.Request.AckSecret != except?.Request.AckSecret)
+            .Select(static wildcard => wildcard.DurableKey).OfType<string>(),
     ];
 
     private static long DayOf(DateTimeOffset moment) => moment.ToUnixTimeSeconds() / (24 * 60 * 60);

@@ -22,6 +22,15 @@ public sealed record WildcardSubscription
     /// <summary>Matching channels have been joined up to this group; null until the channels that existed at the start have been joined.</summary>
     [Id(3)] public ulong? JoinedTo { get; init; }
 
+    /// <summary>The matching channels up to this group are counted in <see cref="Met"/>, which is stored before they are joined.</summary>
+    [Id(4)] public ulong MetTo { get; init; }
+
+    /// <summary>How many matching channels there have been in its time, deleted ones included. See <see cref="MetChannels"/>.</summary>
+    [Id(5)] public long Met { get; init; }
+
+    /// <summary>The end that a member of a durable queue group has asked for, until that is done; else null.</summary>
+    [Id(6)] public WildcardLeaving? Leaving { get; init; }
+
     internal bool IsQueueGroup => Request.QueueGroup.Length > 0;
 
     internal AckInbox AckInbox => AckInbox.OfWildcard(Request.AckSecret);
@@ -40,4 +49,11 @@ public sealed record WildcardSubscription
     /// </summary>
     internal SubscribeRequest RequestFor(GroupId channel) =>
         channel.Value <= BegunAt ? Request : Request with { StartPosition = StartPosition.First };
+}
+
+/// <summary>How a wildcard subscription ends. The numbers are stored.</summary>
+public enum WildcardLeaving
+{
+    Closes = 0,
+    Unsubscribes = 1,
 }

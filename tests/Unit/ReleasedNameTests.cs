@@ -57,7 +57,8 @@ public sealed class ReleasedNameTests
             Bayou.Grains.Sessions.SessionState, Bayou.Grains
               AckInboxes Channels Cluster ConnId ConnIdHex Epoch HeartbeatInbox IsOpen Leftovers PingInterval PingMaxOut Protocol User Wildcards
             Bayou.Grains.Sessions.WildcardSubscription, Bayou.Grains
-              BegunAt JoinedTo Pattern Request
+              BegunAt JoinedTo Leaving Met MetTo Pattern Request
+            Closes=0 Unsubscribes=1
             NewOnly=0 LastReceived=1 TimeDeltaStart=2 SequenceStart=3 First=4
             """;
         Assert.Equal(Released, actual);

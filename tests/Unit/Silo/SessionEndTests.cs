@@ -57,6 +57,42 @@ public sealed class SessionEndTests : IAsyncLifetime
         Assert.Null((await Holder.SubscribeAsync("*", Request(second, secret: 5))).Error);
     }
 
+    /// <summary>Each finds the other still there, and fails after the channel has let it go. New work queues would wait for the durable for ever.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task WildcardDurable_GoesWithTheLastWorker_IfAllFailWhileTheyLeave(bool firstUnsubscribes)
+    {
+        IClientGrain[] workers = [Holder, Factory.GetGrain<IClientGrain>("d")];
+        var subscribed = new List<SubscribeRequest>();
+        foreach (var worker in workers)
+        {
+            var name = worker.GetPrimaryKeyString();
+            var request = Request(await ConnectAsync(name, worker), secret: name[0]) with { Client = new ClientId(name) };
+            subscribed.Add(request with { QueueGroup = "workers", DurableName = "kept" });
+        }
+
+        var replicas = _services.GetRequiredService<ReplicaHost>();
+        await replicas.OpenChannelAsync(new ChannelName("orders"), maxChannels: 1);
+        await Task.WhenAll(workers.Zip(subscribed, static (worker, request) => worker.SubscribeAsync("*", request)));
+        Assert.Single(await replicas.Metadata.ListRowsAsync("wildcard/"));
+
+        _ends.FailsAfterUnsubscribe = true;
+        foreach (var (worker, request) in workers.Zip(subscribed))
+        {
+            var leave = new UnsubscribeRequest { Client = request.Client, Inbox = request.Inbox, Remove = firstUnsubscribes || worker != workers[0] };
+            await Assert.ThrowsAsync<InvalidOperationException>(() => worker.UnsubscribeAsync(leave));
+        }
+
+        Assert.Empty(await replicas.Metadata.ListRowsAsync("wildcard/"));
+
+        // The server ends both without their clients, who may still ask.
+        _ends.FailsAfterUnsubscribe = false;
+        var sessions = _services.GetRequiredService<SessionDirectory>();
+        await Eventually.HoldsAsync(async () => (await sessions.ListAsync()).Values.All(static session => session.Wildcards.Count == 0));
+        Assert.Null(await Holder.UnsubscribeAsync(new UnsubscribeRequest { Client = new ClientId("c"), Inbox = subscribed[0].Inbox, Remove = true }));
+    }
+
     public async ValueTask InitializeAsync()
     {
         var builder = Host.CreateEmptyApplicationBuilder(settings: null);
@@ -90,14 +126,16 @@ public sealed class SessionEndTests : IAsyncLifetime
         AckSecret = secret,
     };
 
-    private async Task<SessionEpoch> ConnectAsync(string inbox) =>
-        (await Holder.ConnectAsync(new ConnectRequest { HeartbeatInbox = inbox, ConnId = ConnId.None, Protocol = 1, PingInterval = 5, PingMaxOut = 3 }))
-        .Session;
+    private async Task<SessionEpoch> ConnectAsync(string inbox, IClientGrain? client = null) => (await (client ?? Holder).ConnectAsync(
+        new ConnectRequest { HeartbeatInbox = inbox, ConnId = ConnId.None, Protocol = 1, PingInterval = 5, PingMaxOut = 3 })).Session;
 
     private sealed class EndFilter : IOutgoingGrainCallFilter
     {
         /// <summary>Runs before each call that tells a channel of the end of a session.</summary>
         public Func<Task> Before { get; set; } = static () => Task.CompletedTask;
+
+        /// <summary>Whether the answer is lost when a channel has ended a subscription.</summary>
+        public bool FailsAfterUnsubscribe { get; set; }
 
         public async Task Invoke(IOutgoingGrainCallContext context)
         {
@@ -107,6 +145,11 @@ public sealed class SessionEndTests : IAsyncLifetime
             }
 
             await context.Invoke();
+            if (FailsAfterUnsubscribe && context.InterfaceMethod.DeclaringType == typeof(IChannelGrain)
+                && context.MethodName == nameof(IChannelGrain.UnsubscribeAsync))
+            {
+                throw new InvalidOperationException("Lost.");
+            }
         }
     }
 }

@@ -67,8 +67,11 @@ public sealed class ChannelsWorkload(World world) : Workload(world)
         }
     }
 
-    public override Task RunAsync() =>
-        Task.WhenAll([.. Enumerable.Range(0, Random.Next(1, 3)).Select(_ => PublishAsync()), DisturbAsync(), _visits?.RunAsync() ?? Task.CompletedTask]);
+    public override Task RunAsync() => Task.WhenAll(
+    [
+        .. Enumerable.Range(0, Random.Next(1, 3)).Select(_ => PublishAsync()), DisturbAsync(), _visits?.RunAsync() ?? Task.CompletedTask,
+        new Namesakes(new SiteOperator(this, _home), _account, _hasWildcards).RunAsync(),
+    ]);
 
     public override async Task SettleAsync()
     {

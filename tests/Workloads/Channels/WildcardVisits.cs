@@ -6,8 +6,8 @@ using Bayou.Workloads.Stages;
 namespace Bayou.Workloads.Channels;
 
 /// <summary>
-/// Programs that make a durable by wildcard, unsubscribe it, and repeat nothing. Whatever fails, the server must not remember one that no channel has: new
-/// work queues would wait for it for ever.
+/// Programs that make a durable by wildcard, alone or as a queue group, unsubscribe it at the same time, and repeat nothing. Whatever fails, the server must
+/// not remember one that no channel has: new work queues would wait for it for ever.
 /// </summary>
 /// <param name="hands">The operator at the site of the channels.</param>
 /// <param name="account">The account of the channels.</param>
@@ -24,10 +24,10 @@ internal sealed class WildcardVisits(SiteOperator hands, Account account, string
     {
         while (await Workload.PauseAsync(1.5))
         {
-            var name = Workload.NewClientName("visitor");
-            if (Workload.Step($"{name} comes and goes"))
+            var (name, workers) = (Workload.NewClientName("visitor"), Workload.Random.Pick(1, 1, 2, 3));
+            if (Workload.Step($"{name} comes and goes with {workers} workers"))
             {
-                await VisitAsync(new Application(Workload, hands.Site, hands.Site, account, name));
+                await VisitAsync(name, workers);
             }
         }
     }
@@ -44,16 +44,22 @@ internal sealed class WildcardVisits(SiteOperator hands, Account account, string
         }
     }
 
-    private async Task VisitAsync(Application visitor)
+    private async Task VisitAsync(string durable, int workers)
     {
-        var (session, wish) = (await visitor.OpenAsync(), new StanSubscription(pattern) { Durable = visitor.Id, Start = StartPosition.NewOnly });
-        if (!(await session.SubscribeAsync(wish, static () => { }, static delivery => delivery.Acknowledge())).IsSuccess
-            || !(await session.LeaveAsync(wish, keepsDurable: false)).IsSuccess)
+        var wish = new StanSubscription(pattern) { Durable = durable, Queue = workers > 1 ? durable : null, Start = StartPosition.NewOnly };
+        List<Application> visitors =
+            [.. Enumerable.Range(1, workers).Select(number => new Application(Workload, hands.Site, hands.Site, account, $"{durable}-{number}"))];
+        var sessions = await Task.WhenAll(visitors.Select(static visitor => visitor.OpenAsync()));
+        if (!await AllSucceedAsync(session => session.SubscribeAsync(wish, static () => { }, static delivery => delivery.Acknowledge()))
+            || !await AllSucceedAsync(session => session.LeaveAsync(wish, keepsDurable: false)))
         {
-            _doubted.Add(visitor.Id);
+            _doubted.Add(durable);
         }
 
-        await visitor.EndAsync(isCrash: false);
+        await Task.WhenAll(visitors.Select(static visitor => visitor.EndAsync(isCrash: false)));
+
+        async Task<bool> AllSucceedAsync(Func<StanClient, Task<StanAnswer>> ask) =>
+            Array.TrueForAll(await Task.WhenAll(sessions.Select(ask)), static answer => answer.IsSuccess);
     }
 
     /// <summary>Asks until the server either would delete the durable, or says that there is none.</summary>

@@ -49,7 +49,8 @@ public sealed class GrainStateSerializerTests
             Wildcards =
             {
                 [number] = new() { Pattern = "orders.*", Request = least },
-                [7] = new() { Pattern = ">", Request = most, BegunAt = number, JoinedTo = number },
+                [8] = new() { Pattern = "*", Request = most with { AckSecret = 8 }, Leaving = WildcardLeaving.Closes },
+                [7] = new() { Pattern = ">", Request = most, BegunAt = number, JoinedTo = number, MetTo = number, Met = 3 },
             },
             Leftovers = { ["orders"] = number },
             Cluster = Guid.AllBitsSet,
