@@ -1,6 +1,8 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Pages.Streaming;
+using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.SystemServices.Monitoring;
+using Bayou.Grains.Interfaces;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Logging;
@@ -31,7 +33,7 @@ internal static class Standby
     public static async Task<(ISiloStore? Store, ServerOptions Options)> WaitAsync(
         StoreLocation place, Action<Exception> fail, ServerOptions options, IConfiguration configuration, ConfigSource source)
     {
-        await using var server = Build(options, configuration, source);
+        await using var server = Build(place, options, configuration, source);
         place.Notes.WriteTo(server.Services.GetRequiredService<ILoggerFactory>().CreateLogger(ServerHost.LogCategory));
         var stopping = server.Lifetime.ApplicationStopping;
         try
@@ -92,10 +94,16 @@ internal static class Standby
         return null;
     }
 
-    private static WebApplication Build(ServerOptions options, IConfiguration configuration, ConfigSource source)
+    private static WebApplication Build(StoreLocation place, ServerOptions options, IConfiguration configuration, ConfigSource source)
     {
         var builder = CommonServices.CreateBuilder(options, configuration);
         builder.Services.AddNatsServer(options, source).AddSingleton(options.Streaming);
+        if (options.ServesStreaming)
+        {
+            var awaited = new StoreMark(place.FindId(), options.Streaming.Store == StoreKind.Sql);
+            builder.Services.AddSingleton(new StreamingClaim { Group = options.Streaming.FaultToleranceGroup, IsStandby = true, Store = awaited });
+        }
+
         builder.Services.AddHostedService(provider => ActivatorUtilities.CreateInstance<ReadinessAnnouncer>(provider, options, true));
         var app = builder.Build(options, Features.OfStandby);
         app.MapMonitoring();

@@ -9,9 +9,11 @@ internal sealed record OwnerRow
     public const string Query = """
         SELECT Epoch, Batch, Server, coalesce(Claim::text, '') AS Claim, Owner.tableoid AS OwnTable, Backend = 0 AS IsReleased, pid IS NOT NULL AS IsConnected,
             coalesce(state, '') = 'active' AND wait_event_type IS DISTINCT FROM 'Client' AS IsBusy, History NOT IN ('', DatabaseHistory()) AS HasOtherHistory,
-            current_setting('transaction_read_only')::boolean AS OnlyReads
+            current_setting('transaction_read_only')::boolean AS OnlyReads, Silo
         FROM Owner LEFT JOIN pg_stat_activity ON pid = Backend AND pid <> pg_backend_pid() AND application_name LIKE 'bayou%'
         """;
+
+    public required Guid Silo { get; init; }
 
     public required long Epoch { get; init; }
 
@@ -43,6 +45,7 @@ internal sealed record OwnerRow
 
     public static OwnerRow Read(NpgsqlDataReader reader) => new()
     {
+        Silo = reader.GetGuid(nameof(Silo)),
         Epoch = reader.GetInt64(nameof(Epoch)),
         Batch = reader.GetInt64(nameof(Batch)),
         Server = reader.GetString(nameof(Server)),

@@ -56,6 +56,9 @@ public sealed class StoreWatch : IDisposable
     /// <summary>Name that the owning server gives itself; empty if the store never had an owner.</summary>
     public string Owner => _last?.Server ?? "";
 
+    /// <summary>The id of the store; empty until the database has answered.</summary>
+    public Guid Silo => _last?.Silo ?? Guid.Empty;
+
     /// <summary>Checks once whether the store is free. Poll it: an owner's silence only shows over several calls.</summary>
     public async Task<bool> IsFreeAsync(CancellationToken cancellation = default)
     {

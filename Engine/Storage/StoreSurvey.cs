@@ -34,6 +34,9 @@ public sealed record StoreSurvey(SiloIdentity Identity, int Level, bool HasChann
         return identity.IsFormatted ? Of(identity, new StoreRecovery(disk, identity, DamagePolicy.Report, static _ => { })) : null;
     }
 
+    /// <summary>The id of a store that may be open, given a function that reads one of its files; empty if it is not known.</summary>
+    public static Guid FindId(Func<string, byte[]> read) => IdentityFile.FindSilo(read);
+
     internal static StoreSurvey Of(StoredIdentity identity, StoreRecovery recovery) =>
         new(identity.Identity, identity.Level, recovery.MayLackGroups || recovery.Groups.Exists(static group => group.Group != GroupId.Metadata))
         {

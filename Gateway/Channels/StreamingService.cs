@@ -134,26 +134,17 @@ public sealed class StreamingService : IDisposable
         }
     }
 
-    /// <summary>
-    /// Ends the subscriptions of one protocol for good, in all accounts, and makes no new ones for it. False if that has been done already.
-    /// </summary>
-    public bool TryDismiss(Predicate<IInternalSubscriber> isOfProtocol)
+    /// <summary>Ends the subscriptions of one protocol for good, in all accounts, and makes no new ones for it.</summary>
+    public void Dismiss(Predicate<IInternalSubscriber> isOfProtocol)
     {
         lock (_gate)
         {
-            if (_isDismissed is not null)
-            {
-                return false;
-            }
-
             _isDismissed = isOfProtocol;
             Listeners.FindAll(IsDismissed).ForEach(static listener => listener.End());
             foreach (var listeners in _listeners.Values)
             {
                 listeners.RemoveAll(IsDismissed);
             }
-
-            return true;
         }
 
         bool IsDismissed(Listener listener) => listener.Subscriber is { } subscriber && isOfProtocol(subscriber);

@@ -233,7 +233,7 @@ public static class GatewayServices
         provider.GetService<IResponderLease>(),
         provider.GetService<StreamingOptions>()?.DiscoverPrefix)
     {
-        StandbyGroup = provider.GetService<ActiveGroup>()?.Name ?? "",
+        Claim = provider.GetService<StreamingClaim>(),
     };
 
     private static ServerDescription CreateDescription(IServiceProvider provider) => new(

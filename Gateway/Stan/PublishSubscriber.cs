@@ -19,7 +19,8 @@ internal sealed class PublishSubscriber(
     StreamingService service,
     StreamingTraffic traffic,
     ILogger logger,
-    Partition? partition = null) : IInternalSubscriber
+    Partition? partition = null,
+    OtherClaims? claims = null) : IInternalSubscriber
 {
     private readonly bool _isTraced = logger.IsEnabled(LogLevel.Trace);
 
@@ -52,7 +53,7 @@ internal sealed class PublishSubscriber(
             return;
         }
 
-        if (partition is not null && !partition.Owns(publish.Channel))
+        if (IsForeign(publish.Channel))
         {
             // The server that has the channel answers, if there is one.
             return;
@@ -101,6 +102,8 @@ internal sealed class PublishSubscriber(
         connection.LastPublish.EndRead();
         connection.Publishes.SendTouched(backlog);
     }
+
+    private bool IsForeign(ReadOnlySpan<byte> channel) => partition is not null ? !partition.Owns(channel) : claims?.Left.Covers(channel) == true;
 
     /// <summary>Whether the session that a publish names is known here, and open to the user of its connection.</summary>
     private bool IsKnown(in PubMsg publish, IPublisher publisher) =>
@@ -182,6 +185,13 @@ internal sealed class PublishSubscriber(
     {
         PubMsg.TryRead(deferred.Payload, out var publish);
         publish = publish with { Sender = deferred.Sender };
+        if (IsForeign(publish.Channel))
+        {
+            // Another server has claimed the channel while this publish waited.
+            connection.Publishes.OnPublishRefused(publish.Cost);
+            return;
+        }
+
         if (refusal is not null)
         {
             Refuse(connection, publish, deferred.ReplyTo, refusal);

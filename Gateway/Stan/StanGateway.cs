@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Routing;
 using Bayou.Gateway.Stan.Partitioning;
@@ -48,8 +47,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     private readonly OtherClusters? _otherClusters;
     private readonly AckCollectors _ackCollectors;
 
-    /// <summary>The routes over which a group may turn out to have this cluster id; null without routes, and for a server of a group or a partition.</summary>
-    private readonly RouteMesh? _routes;
+    /// <summary>Null without routes.</summary>
+    private readonly OtherClaims? _claims;
 
     /// <summary>A reply or no-responders comes at once; only a very old NATS server stays silent instead.</summary>
     private static readonly TimeSpan DiscoveryTimeout = TimeSpan.FromSeconds(1);
@@ -85,15 +84,15 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         PayloadCipher? cipher = null, SuperClusterMesh? mesh = null,
         FormerPartition? formerPartition = null,
         IGatewayTroubles? troubles = null,
-        RouteMesh? routes = null)
+        OtherClaims? claims = null)
     {
         _partition = partition;
+        _claims = claims;
         _accounts = accounts;
         _router = accounts.Global.Router;
 
         // The active server of a group that shares a directory serves the clients of the whole group.
         var servesOthers = options.FaultToleranceGroup.Length > 0;
-        _routes = servesOthers || partition is not null ? null : routes;
         _clusterAcks = new AckPrefix("bayou." + options.ClusterId);
         _acks = partition?.Acks ?? (_router.HasUplink || servesOthers ? _clusterAcks : null);
         _formerAcks = partition is null ? formerPartition?.Acks : _clusterAcks;
@@ -183,8 +182,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     /// </summary>
     public void Accept()
     {
-        _routes?.Grown += GiveWayToGroup;
-        GiveWayToGroup();
+        _claims?.Watch();
         _accounts.Serve(
             account => Accept(Find(account)),
             account =>
@@ -246,19 +244,6 @@ public sealed class StanGateway : ILocalGateway, IDisposable
 
     private StanAccount Find(Account account) => _served.GetOrAdd(account, static (known, self) => self.Open(known), this);
 
-    /// <summary>
-    /// The active server of a group answers this server's clients too, so each publish would be stored twice. This server does not begin again when the group
-    /// is away, or it would acknowledge into a store that the group's subscribers never read.
-    /// </summary>
-    private void GiveWayToGroup()
-    {
-        if (_routes?.FindStandbyGroup() is { } group
-            && _service.TryDismiss(static subscriber => subscriber is PublishSubscriber or RequestSubscriber or AckSubscriber or OtherClusters.Guarded))
-        {
-            StreamingLog.LeftToGroup(_logger, group);
-        }
-    }
-
     private void Leave(Account account) => _service.Leave(account.Router);
 
     private StanAccount Open(Account account)
@@ -289,7 +274,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         var session = CreateSessionRequests(account);
         var rights = new PublishRights(_subjects.PublishPrefix);
         var channels = new ChannelPublishers(_channels, _backlog, account.Replies, new StanPubAcks(_logger), _logger, _cipher, account.Keys.Prefix);
-        var publishes = new PublishSubscriber(rights, account.Sessions, account.Replies, channels, _backlog, _service, _traffic, _logger, _partition);
+        var publishes = new PublishSubscriber(rights, account.Sessions, account.Replies, channels, _backlog, _service, _traffic, _logger, _partition, _claims);
         if (_partition is { } partition)
         {
             ListenFor(partition, publishes, account.Router);
@@ -343,6 +328,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         var session = CreateSessionRequests(account);
         var subscription = new SubscriptionRequests(_subjects, account.Sessions, _grains, _adopted, _time, _partition, _acks, _takesWildcards)
         {
+            Claims = _claims,
             LeafAcks = _leafAcks,
             ClusterAcks = _clusterAcks,
             FormerAcks = _formerAcks,
@@ -356,7 +342,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
 
         void Add(string subject, Func<StreamingRequest, Task> handle, Func<string, IMessage> refusal, bool afterPublishes = false)
         {
-            var requests = Requests(account, handle, refusal, afterPublishes);
+            // A request may have waited for the start, in which a group has turned up.
+            var requests = Requests(account, request => _claims?.Left.Group.Length > 0 ? Task.CompletedTask : handle(request), refusal, afterPublishes);
             _service.Offer(subject, requests, router: account.Router);
             if (_otherClusters is { } others)
             {

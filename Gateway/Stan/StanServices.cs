@@ -1,7 +1,6 @@
 using System.Diagnostics.Metrics;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Channels;
-using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.Peers.SuperClusters;
 using Bayou.Gateway.Stan.Partitioning;
 using Bayou.Gateway.SystemServices.Monitoring;
@@ -38,5 +37,5 @@ public static class StanServices
             provider.GetService<SuperClusterMesh>(),
             provider.GetService<FormerPartition>(),
             provider.GetService<IGatewayTroubles>(),
-            provider.GetService<RouteMesh>()));
+            provider.GetService<OtherClaims>()));
 }

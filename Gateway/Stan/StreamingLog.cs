@@ -49,9 +49,15 @@ internal static partial class StreamingLog
     [LoggerMessage(
         3016,
         LogLevel.Warning,
-        "Group {Group} has the cluster id of this server, which passes its streaming clients on to that group until it is restarted; "
-            + "set streaming: false, or another cluster_id")]
-    public static partial void LeftToGroup(ILogger logger, string group);
+        "Other servers have the cluster id of this one, which leaves {Claimed} until it is restarted; set streaming: false, or another cluster_id")]
+    public static partial void LeftToOthers(ILogger logger, ClaimedChannels claimed);
+
+    [LoggerMessage(
+        3017,
+        LogLevel.Error,
+        "A server with another store answers the same streaming clients as this one, so each store gets only a part of the messages; "
+            + "the servers of an ft_group must share one store, and any other group or partition needs another cluster_id")]
+    public static partial void RivalFound(ILogger logger);
 
     [LoggerMessage(3014, LogLevel.Error, "Decryption failed for message {Sequence} of channel {Channel}; the message is not delivered")]
     public static partial void NotDecrypted(ILogger logger, ChannelName channel, ulong sequence);

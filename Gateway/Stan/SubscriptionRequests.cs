@@ -30,6 +30,9 @@ internal sealed class SubscriptionRequests(
     /// <summary>The prefix that a client may have got before partitioning was turned on or off.</summary>
     public AckPrefix? FormerAcks { get; init; }
 
+    /// <summary>Requests for a channel that is left to another server go unanswered too.</summary>
+    public OtherClaims? Claims { get; init; }
+
     public required UnansweredSubscribes Unanswered { get; init; }
 
     /// <summary>
@@ -249,7 +252,7 @@ internal sealed class SubscriptionRequests(
 
     private string WithoutPrefix(string inbox) => (acks ?? ClusterAcks).FromClient(FormerAcks?.FromClient(inbox) ?? inbox);
 
-    private bool IsForeign(string channel) => partition is not null && !partition.Owns(channel);
+    private bool IsForeign(string channel) => partition is not null ? !partition.Owns(channel) : Claims?.Left.Covers(channel) == true;
 
     private static void Refuse(StreamingRequest request, string error) =>
         request.Answer(new SubscriptionResponse { Error = error });

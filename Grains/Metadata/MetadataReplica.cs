@@ -94,8 +94,11 @@ public sealed partial class MetadataReplica : IReplicatedStateMachine
     public async Task<MetadataRow?> ReadRowAsync(string key)
     {
         await PassBarrierAsync();
-        return await QueryAsync(machine => machine.Rows.TryGetValue(key, out var row) ? row : (MetadataRow?)null);
+        return await PeekRowAsync(key);
     }
+
+    /// <summary>A row as of everything applied so far on this silo; null if there is none.</summary>
+    public Task<MetadataRow?> PeekRowAsync(string key) => QueryAsync(machine => machine.Rows.TryGetValue(key, out var row) ? row : (MetadataRow?)null);
 
     /// <summary>The rows whose keys have this prefix, as of everything applied so far on this silo.</summary>
     public Task<List<KeyValuePair<string, MetadataRow>>> ListRowsAsync(string prefix) =>

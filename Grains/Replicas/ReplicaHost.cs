@@ -129,6 +129,9 @@ public sealed partial class ReplicaHost : IChannelPorts, IAsyncDisposable
     /// <summary>The cluster that this silo belongs to; empty until it does. Any thread.</summary>
     public Guid Cluster => _services.Peers.Current.Cluster;
 
+    /// <summary>Whether the cluster has another silo.</summary>
+    public bool HasOtherSilos => _services.Peers.Current.Silos.Count > 1;
+
     /// <summary>Whether this silo knows of no channel of its cluster, and began without any. Any thread.</summary>
     public bool IsEmpty => !_hadChannels && _cluster.Awaited == Guid.Empty && _channels.PlacementCount == 0;
 

@@ -84,6 +84,11 @@ internal static class CommonServices
         var settled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         services.AddChannelAccess().AddNatsStreaming().AddSingleton<PeerKeys>()
             .AddSingleton(provider => ActivatorUtilities.CreateInstance<EncryptionGuard>(provider, options, settled));
+        if (options is { ServesStreaming: true, Gateway.Cluster: not null })
+        {
+            services.AddSingleton<OtherClaims>();
+        }
+
         var cipher = options.Streaming.CreateCipher();
         cipher?.Settled = settled.Task;
         return cipher is null ? services : services.AddSingleton(cipher);

@@ -42,7 +42,7 @@ internal static class ServerHost
         var builder = CommonServices.CreateBuilder(options, configuration);
         builder.Services
             .AddNatsServer(options, source)
-            .AddSingleton(new ActiveGroup(options.Streaming.FaultToleranceGroup))
+            .AddClaim(options, store)
             .AddPages(options)
             .AddReplication(options, store, fail)
             .AddNeighbours(options, store)
@@ -92,6 +92,17 @@ internal static class ServerHost
     /// <summary>Whether a client or another server may have had an answer from the store of a server whose start has failed.</summary>
     public static bool MayBeKnown(WebApplication server, ServerOptions options) =>
         options.Peers is not null || server.Services.GetRequiredService<StreamingService>().Serving.IsCompleted;
+
+    /// <summary>Adds the claim of a group or a partition, or else the memory of the claims of others.</summary>
+    private static IServiceCollection AddClaim(this IServiceCollection services, ServerOptions options, ISiloStore store)
+    {
+        var (streaming, mark) = (options.Streaming, new StoreMark(store.Identity.Silo, store.IsRemote));
+        services.AddSingleton(mark);
+        return options is not { ServesStreaming: true, Gateway.Cluster: not null } ? services
+            : streaming.FaultToleranceGroup.Length > 0 ? services.AddSingleton(new StreamingClaim { Group = streaming.FaultToleranceGroup, Store = mark })
+            : streaming.IsPartitioned ? services.AddSingleton(StreamingClaim.OfPartition(streaming.ChannelLimits.Keys))
+            : services.AddSingleton<ClaimMemory>();
+    }
 
     /// <summary>Adds the store, the replicas on it, and the check of its files.</summary>
     private static IServiceCollection AddReplication(this IServiceCollection services, ServerOptions options, ISiloStore store, Action<Exception> fail)

@@ -33,7 +33,8 @@ internal sealed class StreamingServer(
     PartitionGuard? partition = null,
     IResponderLease? turn = null,
     JetStreamGateway? jetStream = null,
-    RouteMesh? mesh = null) : IHostedLifecycleService, IDisposable
+    RouteMesh? mesh = null,
+    ClaimMemory? claims = null) : IHostedLifecycleService, IDisposable
 {
     /// <summary>Category of log lines of the streaming server as a whole; its lines begin with <c>STREAM:</c>.</summary>
     public const string LogCategory = "Bayou.Streaming";
@@ -48,6 +49,7 @@ internal sealed class StreamingServer(
     private TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _following = Task.CompletedTask;
     private Task _telling = Task.CompletedTask;
+    private Task _remembering = Task.CompletedTask;
 
     private SessionRecovery Recovery => silo.Services.GetRequiredService<SessionRecovery>();
 
@@ -126,6 +128,12 @@ internal sealed class StreamingServer(
             replicas.ConfirmRollback();
         }
 
+        if (claims is not null)
+        {
+            await claims.RecallAsync(cancellationToken);
+            _remembering = claims.FollowAsync(_stopping.Token);
+        }
+
         _following = FollowAsync(_stopping.Token);
         gateway.Serve();
         jetStream?.Serve();
@@ -153,6 +161,7 @@ internal sealed class StreamingServer(
         await _stopping.CancelAsync();
         await _following;
         await _telling;
+        await _remembering;
         gateway.StopListening();
         if (jetStream is not null)
         {

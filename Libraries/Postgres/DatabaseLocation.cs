@@ -43,6 +43,8 @@ internal sealed class DatabaseLocation : StoreLocation
 
     public override Task<bool> IsFreeAsync(CancellationToken cancellation) => _watch.IsFreeAsync(cancellation);
 
+    public override Guid FindId() => _watch.Silo;
+
     public override void Dispose()
     {
         _watch.Dispose();

@@ -48,52 +48,6 @@ public sealed class FaultToleranceTests
         await again.WaitForLogAsync(Ready);
     }
 
-    [Fact]
-    public async Task Further_server_with_the_cluster_id_of_a_group_leaves_its_clients_to_that_also_while_it_is_away()
-    {
-        using var directory = new TemporaryDirectory();
-        using var other = new TemporaryDirectory();
-        int[] routes = [FreePort.Find(), FreePort.Find()];
-        await using var active = await ServerProcess.StartAsync(Launch(directory, routes, 0));
-        var launch = Launch(other, routes, 1);
-        await using var further = await ServerProcess.StartAsync(launch with { Flags = [.. launch.Flags.Skip(3)] });
-        await using var direct = await NatsConnection.ConnectAsync(active.Port);
-        await using var connection = await NatsConnection.ConnectAsync(further.Port);
-
-        // The active server announces this interest after its own.
-        direct.Subscribe("echo", message => direct.Publish(message.ReplyTo, []));
-        await Eventually.HoldsAsync(async () => !(await connection.RequestAsync("echo", [])).IsNoResponders);
-        var subscription = await (await StanClient.ConnectAsync(direct)).SubscribeAsync("pair");
-        await (await StanClient.ConnectAsync(connection)).PublishAsync("pair", "once");
-        Assert.Equal("once", (await subscription.TakeAndAckAsync(1))[0].Data.ToStringUtf8());
-
-        await active.KillAsync();
-        await further.WaitForLogAsync("Router connection closed");
-        await Eventually.HoldsAsync(async () => (await connection.RequestAsync(StanClient.Discover, [])).IsNoResponders);
-        Assert.True((await connection.RequestAsync("_STAN.pub.test-cluster.pair", [])).IsNoResponders);
-        Assert.Contains("Group pair has the cluster id of this server", further.Log, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Server_without_a_group_serves_on_when_a_first_standby_waits_for_its_store()
-    {
-        using var directory = new TemporaryDirectory();
-        int[] routes = [FreePort.Find(), FreePort.Find()];
-        var launch = Launch(directory, routes, 0);
-        await using var holder = await ServerProcess.StartAsync(launch with { Flags = [.. launch.Flags.Skip(3)] });
-        await using var standby = ServerProcess.Begin(Launch(directory, routes, 1));
-        await standby.WaitForLogAsync("Standby of group pair");
-        await using var direct = await NatsConnection.ConnectAsync(holder.Port);
-        await using var connection = await NatsConnection.ConnectAsync(standby.Port);
-        connection.Subscribe("echo", message => connection.Publish(message.ReplyTo, []));
-        await Eventually.HoldsAsync(async () => !(await direct.RequestAsync("echo", [])).IsNoResponders);
-
-        var client = await StanClient.ConnectAsync(direct);
-        var subscription = await client.SubscribeAsync("pair");
-        await client.PublishAsync("pair", "served");
-        Assert.Equal("served", (await subscription.TakeAndAckAsync(1))[0].Data.ToStringUtf8());
-    }
-
     /// <summary>A server of a group or a partition gives out ack inboxes of another form, and subscriptions outlive a restart.</summary>
     [Theory]
     [InlineData("", "ft_group: pair")]

@@ -55,6 +55,11 @@ internal static class IdentityFile
         return newest;
     }
 
+    /// <summary>The silo of the first copy that is whole; empty if none is. It never changes, so this needs no lock.</summary>
+    public static Guid FindSilo(Func<string, byte[]> read) =>
+        Copies.Select(path => TryParse(read(path), out var stored) && stored.IsFormatted ? stored.Identity.Silo : Guid.Empty)
+            .FirstOrDefault(static silo => silo != Guid.Empty);
+
     /// <summary>Writes both copies, each durable before the next is touched.</summary>
     public static void Write(IDisk disk, StoredIdentity identity)
     {
@@ -89,10 +94,15 @@ internal static class IdentityFile
 
     private static bool TryRead(IDisk disk, string path, out StoredIdentity identity)
     {
-        identity = default;
         Span<byte> bytes = stackalloc byte[Bytes];
         using var file = disk.OpenUncached(path);
-        if (file.Read(bytes, 0) < Bytes
+        return TryParse(bytes[..file.Read(bytes, 0)], out identity);
+    }
+
+    private static bool TryParse(Span<byte> bytes, out StoredIdentity identity)
+    {
+        identity = default;
+        if (bytes.Length != Bytes
             || BinaryPrimitives.ReadUInt32LittleEndian(bytes) != Magic
             || BinaryPrimitives.ReadUInt16LittleEndian(bytes[4..]) < VersionOfLevelOne
             || !IsWhole(bytes))

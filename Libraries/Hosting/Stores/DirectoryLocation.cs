@@ -135,6 +135,23 @@ internal sealed class DirectoryLocation(ServerOptions options, FileBudget files)
         return Task.FromResult(!_isGone && RealDisk.IsFree(directory));
     }
 
+    public override Guid FindId() => StoreSurvey.FindId(name =>
+    {
+        try
+        {
+            // Shared, or the other server could not write to the file meanwhile.
+            using var file = File.Open(Path.Combine(options.Streaming.Directory, name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete);
+            var bytes = new byte[file.Length];
+            file.ReadExactly(bytes);
+            return bytes;
+        }
+        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
+        {
+            // The other server may be just making the store.
+            return [];
+        }
+    });
+
     private void Note(string name, Action<string> write)
     {
         try

@@ -23,6 +23,9 @@ internal abstract class StoreLocation : IDisposable
     /// <summary>Whether no other server has the store open; a standby server polls this.</summary>
     public abstract Task<bool> IsFreeAsync(CancellationToken cancellation);
 
+    /// <summary>The id of the store that another server has open; empty if it cannot be read.</summary>
+    public abstract Guid FindId();
+
     /// <summary>Whether this start has made a store that <see cref="RemoveIfUnused"/> may remove.</summary>
     public virtual bool HasNewStore => false;
 

@@ -27,7 +27,7 @@ public sealed class SurfaceTests
         "DashboardViewer", "MqttOptions", "ServerIdentity",
 
         // Other servers and clusters.
-        "ClusterCalls", "ClusterPeer", "ClusterState", "ClusterTerms", "IAddressedReceiver", "RouteMesh", "SuperClusterMesh",
+        "ClusterCalls", "ClusterPeer", "ClusterState", "ClusterTerms", "IAddressedReceiver", "RouteMesh", "StoreMark", "StreamingClaim", "SuperClusterMesh",
 
         // Store and forward.
         "ForwardOptions", "HubConnection", "HubConnections", "HubObstacle", "LeafOptions", "LeafRemote", "UplinkOptions",

@@ -22,9 +22,6 @@ internal sealed record RouteInfo
     /// <inheritdoc cref="StreamingIdKey"/>
     public const string StartedKey = "started";
 
-    /// <inheritdoc cref="StreamingIdKey"/>
-    public const string StandbyGroupKey = "ft_group";
-
     // A peer may send null for a text.
     [JsonPropertyName("server_id")]
     public string ServerId { get => field ?? ""; init; }
@@ -131,6 +128,10 @@ internal sealed record RouteInfo
     [JsonPropertyName("bayou_takes_acks"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool TakesRelayedAcks { get; init; }
 
+    /// <summary>Null for a server that has none, and for an earlier release.</summary>
+    [JsonPropertyName("bayou_claim")]
+    public StreamingClaim? Claim { get; init; }
+
     /// <summary>Part that only Bayou servers understand; null for any other server. See <see cref="IRouteInfoExtension"/>.</summary>
     [JsonPropertyName("bayou")]
     public JsonElement? Bayou { get; init; }
@@ -138,10 +139,6 @@ internal sealed record RouteInfo
     /// <summary>The cluster id of a Bayou server's streaming side; null for any other server, and for one that does not say.</summary>
     [JsonIgnore]
     public string? StreamingId => FindText(StreamingIdKey);
-
-    /// <summary>The fault-tolerant group whose active server it is; null if there is none, or it does not say.</summary>
-    [JsonIgnore]
-    public string? StandbyGroup => FindText(StandbyGroupKey);
 
     /// <summary>See <see cref="RoutePeer.Proof"/>; empty in the first INFO, which any caller can read.</summary>
     [JsonIgnore]

@@ -144,15 +144,12 @@ public sealed partial class RouteMesh : IClusterName
         return isWanted;
     }
 
-    /// <summary>The fault-tolerant group whose active server this is; empty for none.</summary>
-    internal string StandbyGroup { get; init; } = "";
+    /// <summary>This server's own claim; null for none.</summary>
+    public StreamingClaim? Claim { get; internal init; }
 
-    /// <summary>
-    /// The fault-tolerant group of another server that has this one's cluster id; null if no route leads to one. Interest in the group's subjects would not
-    /// tell, since any client may subscribe to those.
-    /// </summary>
-    public string? FindStandbyGroup() =>
-        Routes.Where(static route => !route.IsForeign).Select(static route => route.Remote?.StandbyGroup).FirstOrDefault(static group => group is not null);
+    /// <summary>The claims of the other servers that have this one's cluster id.</summary>
+    public List<StreamingClaim> ListClaims() =>
+        [.. Routes.Where(static route => !route.IsForeign).Select(static route => route.Remote?.Claim).OfType<StreamingClaim>()];
 
     /// <summary>Raised when there is a route to one more server. Handlers must neither block nor throw.</summary>
     public event Action? Grown;
@@ -167,7 +164,7 @@ public sealed partial class RouteMesh : IClusterName
     internal event Action? Reloaded;
 
     /// <summary>Raised, outside the lock, when a route has come or gone, or its server has described itself again.</summary>
-    internal event Action? Changed;
+    public event Action? Changed;
 
     /// <summary>The value of <see cref="RouteInfo.LeafUrls"/> for this server; call <see cref="Announce"/> after a change.</summary>
     internal IReadOnlyList<string>? LeafUrls { get; set; }
@@ -614,7 +611,8 @@ public sealed partial class RouteMesh : IClusterName
         route.DiscoverPrefix = route.IsBayou ? _discoverPrefix : null;
 
         // This server may have joined, or its hubs may have changed, since its greeting.
-        if (route.IsBayou && IssueTicket(route) is var ticket && (ticket is not null || _proofKey is not null || _interest.HasLeaves || _takesRelayedAcks))
+        if (route.IsBayou && IssueTicket(route) is var ticket
+            && (ticket is not null || _proofKey is not null || _interest.HasLeaves || _takesRelayedAcks || Claim?.Channels is not null))
         {
             route.Send(Describe(route, ticket).ToLine());
         }
@@ -809,6 +807,7 @@ public sealed partial class RouteMesh : IClusterName
         OffersLongAcks = _interest.OffersLongAcks,
         ChecksChannels = true,
         TakesRelayedAcks = _takesRelayedAcks,
+        Claim = loggedIn is null && Claim is { } claim ? claim with { Channels = null } : Claim,
         Bayou = DescribeBayou(loggedIn, ticket),
     };
 
@@ -831,11 +830,6 @@ public sealed partial class RouteMesh : IClusterName
         if (_streamingId is not null)
         {
             description[RouteInfo.StreamingIdKey] = _streamingId;
-        }
-
-        if (StandbyGroup.Length > 0)
-        {
-            description[RouteInfo.StandbyGroupKey] = StandbyGroup;
         }
 
         return JsonSerializer.SerializeToElement(description, RouteJson.Default.JsonObject);
@@ -872,4 +866,8 @@ public sealed partial class RouteMesh : IClusterName
 /// <param name="NamesItself">Whether one of the routes has this server's address, or has led back to it.</param>
 /// <param name="Reached">Ids of the servers that the routes lead to.</param>
 /// <param name="Failures">A sentence for each route that cannot be reached.</param>
-public sealed record ConfiguredRoutes(int Count, bool NamesItself, IReadOnlyList<string> Reached, IReadOnlyList<string> Failures);
+public sealed record ConfiguredRoutes(int Count, bool NamesItself, IReadOnlyList<string> Reached, IReadOnlyList<string> Failures)
+{
+    /// <summary>The routes to other servers that are not established.</summary>
+    public int Missing => Math.Max(0, Count - Reached.Count - (NamesItself ? 1 : 0));
+}
