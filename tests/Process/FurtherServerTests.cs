@@ -29,8 +29,7 @@ public sealed class FurtherServerTests : IDisposable
         await (await StanClient.ConnectAsync(connection)).PublishAsync("pair", "once");
         Assert.Equal("once", (await subscription.TakeAndAckAsync(1))[0].Data.ToStringUtf8());
         await active.KillAsync();
-        await alone.WaitForLogAsync("Router connection closed");
-        await Eventually.HoldsAsync(() => IsUnservedAsync(connection));
+        await Eventually.HoldsAsync(() => IsUnservedSoonAsync(connection));
         await alone.WaitForLogAsync("At its next start this server leaves all channels to group pair");
 
         await alone.KillAsync();
@@ -106,6 +105,20 @@ public sealed class FurtherServerTests : IDisposable
         to.Subscribe("echo", message => to.Publish(message.ReplyTo, []));
         await Eventually.HoldsAsync(async () => !(await from.RequestAsync("echo", [])).IsNoResponders);
         return to;
+    }
+
+    /// <summary>A request that still goes into the dead route gets no answer at all.</summary>
+    private static async Task<bool> IsUnservedSoonAsync(NatsConnection connection)
+    {
+        try
+        {
+            return (await connection.RequestAsync(StanClient.Discover, [], Timeouts.Silence)).IsNoResponders
+                && (await connection.RequestAsync("_STAN.pub.test-cluster.pair", [], Timeouts.Silence)).IsNoResponders;
+        }
+        catch (TimeoutException)
+        {
+            return false;
+        }
     }
 
     private static async Task<bool> IsUnservedAsync(NatsConnection connection) =>
