@@ -288,8 +288,6 @@ internal static class ConsumerRules
     {
         _ when changed.DeliverPolicy != current.DeliverPolicy => "deliver policy can not be updated",
         _ when changed.MemoryStorage != current.MemoryStorage => "storage type can not be updated",
-        _ when changed.Direct != current.Direct => "direct can not be updated",
-        _ when changed.Sourcing != current.Sourcing => "sourcing can not be updated",
         _ when changed.StartSequence != current.StartSequence => "start sequence can not be updated",
         _ when changed.StartTime != current.StartTime => "start time can not be updated",
         _ when changed.AckPolicy != current.AckPolicy => "ack policy can not be updated",

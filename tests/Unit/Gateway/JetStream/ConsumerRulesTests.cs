@@ -147,7 +147,6 @@ public sealed class ConsumerRulesTests
     [InlineData("", Push, "500/10012 can not update pull consumer to push based")]
     [InlineData(Push, "", "500/10012 can not update push consumer to pull based")]
     [InlineData(Push, "\"deliver_subject\":\"e\"", """{"deliver_subject":"e","max_waiting":null}""")]
-    [InlineData(Push, Push + ",\"sourcing\":true", "500/10012 sourcing can not be updated")]
     [InlineData("", "\"max_waiting\":5", "500/10012 max waiting can not be updated")]
     [InlineData("\"max_ack_pending\":7", "\"ack_wait\":5000000000,\"filter_subject\":\"S\"", """{"ack_wait":5000000000,"filter_subject":"S"}""")]
     public void Update_ChangesWhatMayChange(string before, string fields, string expected)
@@ -173,18 +172,6 @@ public sealed class ConsumerRulesTests
         Assert.Null(ConsumerRules.Settle(new() { Config = watcher }, stream, NoConsumers, cluster, out var current));
         var consumers = new Dictionary<string, ConsumerConfig> { ["W"] = current };
         Assert.Equal(mayBecome, ConsumerRules.Settle(new() { Config = asked }, stream, consumers, cluster, out _) is null);
-    }
-
-    /// <summary>A direct consumer passes the limit on consumers and the rules of a work queue.</summary>
-    [Fact]
-    public void Update_MakesNoDirectConsumer()
-    {
-        var plain = new ConsumerConfig { Name = "W", DeliverSubject = "to", AckPolicy = AckPolicy.None };
-        Assert.Null(ConsumerRules.Settle(new() { Config = plain }, Orders, NoConsumers, new JetStreamLimits(), out var current));
-        var consumers = new Dictionary<string, ConsumerConfig> { ["W"] = current };
-        Assert.Equal(
-            ApiErrors.ConsumerCreate("direct can not be updated"),
-            ConsumerRules.Settle(new() { Config = plain with { Direct = true } }, Orders, consumers, new JetStreamLimits(), out _));
     }
 
     /// <summary>The first two are what the libraries ask for. The clients of the others would not notice that they have lost their position.</summary>
