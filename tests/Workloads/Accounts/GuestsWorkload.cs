@@ -19,6 +19,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
     private const string Prefix = "HOST.API";
     private const string Reader = "reader";
     private const int Entries = 5;
+    private const int NameInUse = 10013;
 
     private static readonly string[] ConsumerApi = [$"CONSUMER.*.{Open}.*"];
 
@@ -251,7 +252,10 @@ public sealed class GuestsWorkload(World world) : Workload(world)
             var answer = await guest.Client.CallAsync($"CONSUMER.CREATE.{Open}.{name}", new JsonObject { ["stream_name"] = Open, ["config"] = config });
             Ledger.Count($"guests: aims at the desk, {(answer.IsSuccess ? "taken" : "not taken")}");
             var mayReachClosed = aims && (isWide || (place > 0 && !isAimed));
-            if (!answer.IsPassing && answer.IsSuccess == mayReachClosed)
+
+            // As in nats-server, a consumer cannot leave a deliver subject that somebody listens to, here the desk.
+            var isBound = isAimed && !isByLetters && !aims && answer.Error == NameInUse;
+            if (!answer.IsPassing && !isBound && answer.IsSuccess == mayReachClosed)
             {
                 var symptom = answer.IsSuccess ? "may store under a subject to which its user may not publish" : "is refused a stream that its user may fill";
                 Ledger.Report($"consumer: {symptom}", $"{config.ToJsonString()} gets {answer}");
