@@ -270,10 +270,10 @@ internal static class ServerProcess
 
     /// <summary>
     /// When a container of Orleans is disposed of, as after a takeover, Orleans puts this exception into tasks that nothing awaits. It was never thrown, so it
-    /// has no stack. A task of the ended silo that still dials another one finds Orleans' own objects disposed of.
+    /// has no stack.
     /// </summary>
-    private static bool IsEndOfOrleans(Exception exception) => exception is ObjectDisposedException { ObjectName: var name }
-        && (name.StartsWith("Orleans.", StringComparison.Ordinal) || (name == "This instance has been disposed" && exception.StackTrace is null));
+    private static bool IsEndOfOrleans(Exception exception) =>
+        exception is ObjectDisposedException { ObjectName: "This instance has been disposed", StackTrace: null };
 
     /// <summary>Whether a stop or the rest of the cluster has ended a start, and no fault of this server. Each starting part adds its exception.</summary>
     internal static bool IsCutShort(Exception exception) => new AggregateException(exception).Flatten().InnerExceptions.All(

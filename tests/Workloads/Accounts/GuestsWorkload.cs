@@ -253,7 +253,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
             Ledger.Count($"guests: aims at the desk, {(answer.IsSuccess ? "taken" : "not taken")}");
             var mayReachClosed = aims && (isWide || (place > 0 && !isAimed));
 
-            // As in nats-server, a consumer cannot leave a deliver subject that somebody listens to, here the desk.
+            // As in nats-server, a consumer cannot leave a deliver subject that has a listener, such as the stream of the desk.
             var isBound = isAimed && !isByLetters && !aims && answer.Error == NameInUse;
             if (!answer.IsPassing && !isBound && answer.IsSuccess == mayReachClosed)
             {
