@@ -26,6 +26,10 @@ public static class CallFailures
         // The call's time was over before Orleans had found a silo for its grain.
         OperationCanceledException { Message: var text } when text.StartsWith(Unplaced, StringComparison.Ordinal) => CallOutcome.NotDone,
 
+        // The caller's own silo or client has ended, and Orleans' container with it.
+        ObjectDisposedException { ObjectName: var name } when name == nameof(IServiceProvider) || name.StartsWith("Orleans.", StringComparison.Ordinal) =>
+            CallOutcome.Unknown,
+
         // This includes the plain exception that Orleans throws for a failed placement or a failed write of state.
         OrleansException or TimeoutException => CallOutcome.Unknown,
         _ => null,

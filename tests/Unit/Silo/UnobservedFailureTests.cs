@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Shared.Calls;
 using Bayou.Hosting.Silos;
 using Bayou.Replication;
 using Bayou.Silo;
@@ -49,13 +50,14 @@ public sealed class UnobservedFailureTests
     }
 
     [Fact]
-    public void TaskOfOrleansThatOutlivesItsSilo_IsNoError()
+    public void WorkThatOutlivesItsContainerOfOrleans_IsAFailedCall()
     {
         var serializers = SiloContainer.BuildSerializers();
         var copier = serializers.GetRequiredService<DeepCopier>();
         serializers.Dispose();
         var failure = Assert.Throws<ObjectDisposedException>(() => copier.Copy(new List<string>()));
         Assert.Equal(LogLevel.Debug, ServerProcess.LevelOfUnobserved(new(failure)));
+        Assert.True(Assert.Throws<ObjectDisposedException>(serializers.GetRequiredService<DeepCopier>).IsFailedCall());
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]
