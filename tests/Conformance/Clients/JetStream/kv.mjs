@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { Kvm } from "@nats-io/kv";
 import { range, unique } from "../support.mjs";
-import { check, take, until } from "./shared.mjs";
+import { FirstPage, check, take, until } from "./shared.mjs";
 
-const create = async (nc, options) => await new Kvm(nc).create(unique("bucket"), options);
+const create = async (nc, options, prefix = "bucket") => await new Kvm(nc).create(unique(prefix), options);
 const entry = (one) => one && [one.key, one.string(), one.revision, one.operation];
 const entries = (all) => all.map(entry);
 
@@ -95,7 +95,7 @@ await check({
 
   async status_and_buckets({ nc }) {
     const kvm = new Kvm(nc);
-    const bucket = await create(nc, { history: 4, description: "settings", max_bytes: 10_000, maxValueSize: 100, ttl: 60_000 });
+    const bucket = await create(nc, { history: 4, description: "settings", max_bytes: 10_000, maxValueSize: 100, ttl: 60_000 }, FirstPage);
     await bucket.put("k", "x");
     const status = await bucket.status();
     assert.deepEqual(

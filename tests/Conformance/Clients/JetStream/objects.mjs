@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { Objm } from "@nats-io/obj";
 import { unique } from "../support.mjs";
-import { check, take } from "./shared.mjs";
+import { FirstPage, check, take } from "./shared.mjs";
 
-const create = async (nc, options) => await new Objm(nc).create(unique("files"), options);
+const create = async (nc, options, prefix = "files") => await new Objm(nc).create(unique(prefix), options);
 const bytes = (count) => new Uint8Array(count).map((_, i) => (i * 7) >> 2);
 
 await check({
@@ -65,7 +65,7 @@ await check({
 
   async status_seal_and_destroy({ nc }) {
     const objm = new Objm(nc);
-    const files = await create(nc, { description: "sealed" });
+    const files = await create(nc, { description: "sealed" }, FirstPage);
     await files.putBlob({ name: "a" }, bytes(5));
     const { bucket, sealed } = await files.status();
     assert.equal(sealed, false);

@@ -8,6 +8,12 @@ import { soon, unique } from "../support.mjs";
 
 export { AckPolicy };
 
+/**
+ * A name with this beginning is on the first page of a list. Pages go by offsets, so a stream at the end of one comes twice or never
+ * when other checks create or delete theirs meanwhile.
+ */
+export const FirstPage = "0";
+
 export const seconds = (count) => count * 1e9;
 export const milliseconds = (count) => count * 1e6;
 

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { headers } from "@nats-io/transport-node";
 import { DiscardPolicy, RetentionPolicy, StorageType } from "@nats-io/jetstream";
 import { patiently, range, unique } from "../support.mjs";
-import { check, fill, milliseconds, refused, seconds, stream, take, texts, until } from "./shared.mjs";
+import { FirstPage, check, fill, milliseconds, refused, seconds, stream, take, texts, until } from "./shared.mjs";
 
 const stored = async (jsm, name) => {
   const { state } = await jsm.streams.info(name);
@@ -92,7 +92,7 @@ await check({
   },
 
   async lists_and_names({ js, jsm }) {
-    const root = unique("list");
+    const root = unique(FirstPage);
     for (const i of range(1, 3)) await jsm.streams.add({ name: `${root}-${i}`, subjects: [`${root}.${i}.>`] });
     const mine = (names) => names.filter((one) => one.startsWith(root)).sort();
     const all = range(1, 3).map((i) => `${root}-${i}`);
