@@ -82,8 +82,10 @@ internal sealed partial class JetStreamApi
         service.Keep($"$JS.ACK.{_domain ?? "_"}.>", new Acks(this), scope: Scope, router: _router);
         foreach (var prefix in Prefixes[1..])
         {
-            Array.ForEach(
-                SubjectNames.OfBuckets, subjects => service.Keep(_router, _router.Alias(prefix + subjects, Encoding.UTF8.GetByteCount(prefix), Scope)));
+            foreach (var subjects in DomainSubjects.Buckets)
+            {
+                service.Keep(_router, _router.Alias(prefix + subjects, Encoding.UTF8.GetByteCount(prefix), Scope));
+            }
         }
     }
 

@@ -145,7 +145,7 @@ internal sealed partial class JetStreamApi
     /// <summary>The tokens that the long form of an ack has before the stream.</summary>
     private string Place => $"{_domain ?? "_"}.{SubjectNames.Hash(_account)}.";
 
-    private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, $"$JS.{_domain}.API."];
+    private string[] Prefixes => _domain is null ? [ApiSubject.Prefix] : [ApiSubject.Prefix, DomainSubjects.PrefixOf(_domain)];
 
     /// <summary>Refuses requests as nats-server does while it has no cluster, until <see cref="Offer"/> is called.</summary>
     /// <param name="hold">Holds a request of the given size until the server has started; false if the request is to be refused.</param>
@@ -169,7 +169,10 @@ internal sealed partial class JetStreamApi
         // Clients beyond a leaf write to a bucket under its domain, since the subjects of buckets do not pass a leaf connection.
         foreach (var prefix in Prefixes[1..])
         {
-            Array.ForEach(SubjectNames.OfBuckets, subjects => service.Keep(_router, _router.Alias(prefix + subjects, Encoding.UTF8.GetByteCount(prefix))));
+            foreach (var subjects in DomainSubjects.Buckets)
+            {
+                service.Keep(_router, _router.Alias(prefix + subjects, Encoding.UTF8.GetByteCount(prefix)));
+            }
         }
 
         scope = scope == InterestScope.OwnClients ? InterestScope.Unannounced : scope;
@@ -517,7 +520,7 @@ internal sealed partial class JetStreamApi
 
             // If the account imports the subject, or a leaf has it too, the consumer may be one of the other side, which answers itself.
             var isOwn = asked is null || (api.Streams.Account.TakeRequests(message.Subject) && !api.Replies.MayBeForLeaf(message));
-            if (!api.Streams.Account.AreAllowed || !AckSubject.TryParse(message.Subject, out var ack) || IsOfOtherDomain(message.Subject, ack.IsLong))
+            if (!api.Streams.Account.AreAllowed || !AckSubject.TryParse(message.Subject, out var ack) || IsForOthers(message.Subject, ack.IsLong))
             {
                 // The consumer may be that of a cluster with a JetStream of its own, which gets the ack by its interest.
                 Confirm(client, asked, isOwn && (api.SuperCluster is null || api._domain is null || message.Subject.StartsWith(_ownDomain)) ? false : null);
@@ -589,7 +592,7 @@ internal sealed partial class JetStreamApi
         }
 
         /// <summary>Whether an ack is for another domain or account, whose streams and consumers may have the same names. The short form cannot tell.</summary>
-        private bool IsOfOtherDomain(ReadOnlySpan<byte> subject, bool isLong) =>
+        private bool IsForOthers(ReadOnlySpan<byte> subject, bool isLong) =>
             isLong ? !subject.StartsWith(_ownPlace) : _ownDomain is not null && !api.TakesShortAcks;
 
         /// <summary>Routes an ack by the stream's mark in its subject, not by the stream's name.</summary>

@@ -77,7 +77,8 @@ internal sealed class RemoteStreams(Func<string, JetStreamApi> find, IGrainFacto
 
     private RemoteApi Connect(string account, string prefix)
     {
-        var isOwn = prefix == CopyConsumerNames.OwnApi || prefix == $"$JS.{domain}.API" || find(account).Streams.Account.ImportsItselfAs(prefix);
+        var isOwn = prefix == CopyConsumerNames.OwnApi || (domain is not null && prefix == DomainSubjects.ApiOf(domain))
+            || find(account).Streams.Account.ImportsItselfAs(prefix);
         var right = isOwn ? RequestRight.OwnAccount : RequestRight.OtherAccounts;
         return new(new AccountConnection(() => (find(account).Router, find(account).Replies), right), prefix, "$JSC.R", time);
     }

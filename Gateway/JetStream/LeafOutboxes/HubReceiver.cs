@@ -1,5 +1,6 @@
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Peers.Leaves;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
@@ -18,7 +19,7 @@ internal sealed record HubReceiver(string? Domain, string? Stream)
     /// <summary>Whether requests under <see cref="Api"/> reach its JetStream.</summary>
     public bool CanBeAsked => Domain is { Length: > 0 } || Listed is not null;
 
-    public string Api => Domain is { Length: > 0 } ? $"$JS.{Domain}.API" : "$JS.API";
+    public string Api => Domain is { Length: > 0 } ? DomainSubjects.ApiOf(Domain) : "$JS.API";
 
     /// <summary>A hub without JetStream only passes messages on, so its greeting does not say where they are stored.</summary>
     public static HubReceiver Of(ForwardOptions options, HubConnection hub) =>

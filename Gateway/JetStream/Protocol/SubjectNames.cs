@@ -14,9 +14,6 @@ internal static class SubjectNames
     /// <summary>The characters that a name cannot have, as errors list them.</summary>
     public const string Forbidden = @"'.', '*', '>', '\', '/'";
 
-    /// <summary>The subjects of all buckets.</summary>
-    public static readonly string[] OfBuckets = ["$KV.>", "$OBJ.>"];
-
     private static readonly SearchValues<char> NotInNames = SearchValues.Create(" \t\r\n\f.*>\\/");
 
     /// <summary>Whether the name can be one token of a subject, and the name of a folder in a backup.</summary>

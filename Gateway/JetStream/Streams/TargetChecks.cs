@@ -1,4 +1,5 @@
 using Bayou.Gateway.JetStream.Protocol;
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Shared.Transforms;
 using Bayou.Records;
@@ -82,9 +83,10 @@ internal static class TargetChecks
     /// <summary>Checks a target as it is named, and for the buckets that it reaches under the name of their domain.</summary>
     private static string? Check(StreamRequests streams, WriteRights rights, Target target, string? ownStream = null)
     {
-        var alias = $"$JS.{streams.Domain}.API.";
-        return (streams.Domain is null ? [] : SubjectNames.OfBuckets)
-            .Select(bucket => Wildcards.Intersect(target.Pattern, alias + bucket)?[alias.Length..]).OfType<string>().Prepend(target.Pattern)
+        var aliased = streams.Domain is { } domain && DomainSubjects.PrefixOf(domain) is var alias
+            ? DomainSubjects.Buckets.Select(bucket => Wildcards.Intersect(target.Pattern, alias + bucket)?[alias.Length..]).OfType<string>()
+            : [];
+        return aliased.Prepend(target.Pattern)
             .Select(pattern => CheckCapturing(streams.Account, rights, target with { Pattern = pattern }, ownStream))
             .FirstOrDefault(static reason => reason is not null);
     }

@@ -62,7 +62,7 @@ internal sealed class HubApi : IInternalSubscriber, IDisposable
     public bool HasListener => _publishers.HasSubscriber(_notices);
 
     /// <summary>Whether the hub is connected, and takes requests.</summary>
-    public bool IsInReach => Reaches(Encoding.UTF8.GetBytes($"$JS.{_domain}.API.STREAM.INFO.any"));
+    public bool IsInReach => Reaches(Encoding.UTF8.GetBytes(DomainSubjects.PrefixOf(_domain) + "STREAM.INFO.any"));
 
     /// <summary>Subscribes to the notices, once the streams are known.</summary>
     public void Listen()
@@ -154,7 +154,7 @@ internal sealed class HubApi : IInternalSubscriber, IDisposable
             : throw Failure("is out of reach");
 
     private Task<ReceivedMessage> RequestAsync(string request, JsonObject body, Func<ReceivedMessage, bool>? isFinal) =>
-        SendAsync(Encoding.UTF8.GetBytes($"$JS.{_domain}.API.{request}"), headers: [], Encoding.UTF8.GetBytes(body.ToJsonString()), isFinal);
+        SendAsync(Encoding.UTF8.GetBytes(DomainSubjects.PrefixOf(_domain) + request), headers: [], Encoding.UTF8.GetBytes(body.ToJsonString()), isFinal);
 
     private Task<ReceivedMessage> SendAsync(
         ReadOnlySpan<byte> subject, ReadOnlySpan<byte> headers, ReadOnlySpan<byte> payload, Func<ReceivedMessage, bool>? isFinal,

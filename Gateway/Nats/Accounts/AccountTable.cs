@@ -271,8 +271,8 @@ public sealed class AccountTable : IStorageQuotas
     /// <summary>The mappings that send the JetStream requests of an account to its default domain, unless this server answers them.</summary>
     private IEnumerable<MappingOptions> MapToDomain(Account account) =>
         _options.DefaultDomains.GetValueOrDefault(account.Name) is [_, ..] domain && !(_options.JetStream.IsEnabled && account.HasJetStream)
-            ? new[] { ("$JS.API.>", ">"), ("$KV.>", "$KV.>"), ("$OBJ.>", "$OBJ.>") }
-                .Select(one => new MappingOptions(one.Item1, [new MappingDestination($"$JS.{domain}.API.{one.Item2}")]))
+            ? DomainSubjects.Buckets.Select(static bucket => (From: bucket, To: bucket)).Prepend((From: "$JS.API.>", To: ">"))
+                .Select(one => new MappingOptions(one.From, [new MappingDestination(DomainSubjects.PrefixOf(domain) + one.To)]))
             : [];
 
     private Account Add(byte[] name)

@@ -25,7 +25,7 @@ public sealed class ConnectionPermissions : IPublishRights
     internal ConnectionPermissions(UserRules rules, TimeProvider time, ConnectionPermissions? before = null, string? domain = null)
     {
         _rules = rules;
-        _domainPrefix = domain is null ? [] : Encoding.UTF8.GetBytes($"$JS.{domain}.API.");
+        _domainPrefix = domain is null ? [] : Encoding.UTF8.GetBytes(DomainSubjects.PrefixOf(domain));
         _publish = rules.Publish.AllowAll ? null : new PublishVerdicts(rules.Publish, _domainPrefix);
         _replies = rules.Responses is not { } responses ? null
             : responses == before?._rules.Responses ? before._replies

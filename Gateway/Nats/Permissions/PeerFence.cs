@@ -1,3 +1,4 @@
+using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces;
 
 namespace Bayou.Gateway.Permissions;
@@ -7,7 +8,7 @@ namespace Bayou.Gateway.Permissions;
 /// <param name="keptOut">Messages that are not taken from it.</param>
 internal sealed class PeerFence(IReadOnlyList<string> keptIn, IReadOnlyList<string> keptOut)
 {
-    public static readonly string[] OfJetStream = ["$JS.API.>", "$KV.>", "$OBJ.>"];
+    public static readonly string[] OfJetStream = ["$JS.API.>", .. DomainSubjects.Buckets];
 
     /// <summary>Subjects by which the servers of a nats-server cluster run their JetStream.</summary>
     public static readonly string[] OfJetStreamCluster = ["$JSC.>", "$NRG.>"];

@@ -1,3 +1,4 @@
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.Permissions;
@@ -43,7 +44,7 @@ internal sealed class PublishRules(UserPermissions permissions)
         }
 
         var rest = subject[domainPrefix.Length..];
-        if (rest.StartsWith("$KV."u8) || rest.StartsWith("$OBJ."u8))
+        if (DomainSubjects.IsOfBucket(rest))
         {
             return Allow(rest) && !_denied.Match(subject);
         }

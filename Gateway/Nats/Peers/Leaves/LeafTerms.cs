@@ -1,6 +1,7 @@
 using System.Text;
 using Bayou.Gateway.Accounts;
 using Bayou.Gateway.Permissions;
+using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 
@@ -88,7 +89,7 @@ internal sealed record LeafTerms
         var jetStream = Account.Name == options.SystemAccount ? [.. PeerFence.OfJetStream, .. PeerFence.OfJetStreamCluster]
             : options.DefaultDomains.GetValueOrDefault(Account.Name) is "" ? []
             : PeerFence.OfJetStream;
-        string[] domain = options.JetStream is { IsEnabled: true, Domain: { } own } ? [$"$JS.{own}.API.>"] : [];
+        string[] domain = options.JetStream is { IsEnabled: true, Domain: { } own } ? [DomainSubjects.PrefixOf(own) + ">"] : [];
         var channels = PeerFence.OfChannels(streaming);
         var keptOut = IsHub ? [.. jetStream, .. channels, .. Forwarded] : MayUseOwnJetStream(options) ? [] : jetStream;
         var fence = new PeerFence([.. jetStream, .. domain, .. channels], keptOut)
