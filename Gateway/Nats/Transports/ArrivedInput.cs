@@ -20,8 +20,8 @@ internal sealed class ArrivedInput(ConnectionContext context)
     /// <summary>Whether the socket has unread bytes, or the peer has closed it. Any thread.</summary>
     public bool CanRead => _socket?.CanRead == true;
 
-    /// <summary>Gives a connection that was just accepted this feature.</summary>
-    public static void Keep(ConnectionContext connection)
+    /// <summary>Gives a connection that was just accepted this feature, and a <see cref="SocketWriter"/> as its output.</summary>
+    public static void AttachTo(ConnectionContext connection)
     {
         // Kestrel's class for sockets is internal, so its side of the pipes can be reached by name only.
         if (connection.GetType().GetProperty(nameof(DefaultConnectionContext.Application)) is { CanWrite: true } side

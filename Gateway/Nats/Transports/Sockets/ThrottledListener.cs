@@ -55,7 +55,7 @@ internal sealed partial class ThrottledListener(
 
         if (accepted is not null && KeepsInput)
         {
-            ArrivedInput.Keep(accepted);
+            ArrivedInput.AttachTo(accepted);
         }
 
         if (accepted?.RemoteEndPoint is IPEndPoint { Address.IsIPv4MappedToIPv6: true } caller)
