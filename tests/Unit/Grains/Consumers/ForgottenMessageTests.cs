@@ -1,3 +1,4 @@
+using Bayou.Grains.Channels.Log;
 using Bayou.Grains.Consumers;
 using Bayou.Grains.Interfaces.Streams;
 using Xunit;
@@ -23,6 +24,7 @@ public sealed class ForgottenMessageTests
     [InlineData("update by a new leader")]
     [InlineData("restore")]
     [InlineData("skipped letters")]
+    [InlineData("earlier release")]
     public async Task ForgottenMessages_StayUntilTheirConsumerGoes(string beside)
     {
         await using var fixture = await ConsumerFixture.StartAsync();
@@ -44,6 +46,11 @@ public sealed class ForgottenMessageTests
                 await fixture.Consumers.DeleteAsync("c");
                 await fixture.CreateAsync(settings with { StartProgress = progress });
                 break;
+            case "earlier release":
+                await RemoveMarkAsync(fixture);
+                await fixture.Consumers.FindAsync("c");
+                await fixture.UntilAsync(() => fixture.Channel.QueryAsync(static machine => machine.FindConsumer("c")!.Consumer!.ForgottenTo > 0));
+                break;
         }
 
         await KeepByInterestAsync(fixture);
@@ -64,6 +71,29 @@ public sealed class ForgottenMessageTests
         await AnswerAsync(fixture, consumer, 1500 + 1498, AckMeaning.Done);
 
         await fixture.AssertMessagesAsync(1, 2);
+    }
+
+    /// <summary>The acknowledged retention of NATS Streaming removes all before the first unacknowledged message.</summary>
+    [Fact]
+    public async Task ForgottenMessages_AreUnacknowledgedForTheChannel()
+    {
+        await using var fixture = await ConsumerFixture.StartAsync();
+        await GiveUpAsync(fixture, Once, count: 1500, remembered: 1000);
+        Assert.Equal(1UL, await fixture.Channel.QueryAsync(static machine => machine.FirstUnacknowledged));
+
+        Assert.True(await fixture.Channel.PurgeAsync(501));
+        Assert.Equal(501UL, await fixture.Channel.QueryAsync(static machine => machine.FirstUnacknowledged));
+    }
+
+    /// <summary>Leaves the log as an earlier release did, for a new leader.</summary>
+    private static async Task RemoveMarkAsync(ConsumerFixture fixture)
+    {
+        await fixture.LeadAsync();
+        var change = await fixture.Channel.QueryAsync(static machine =>
+            new ChangeConsumer { Subscription = machine.FindConsumer("c")!.Number, Consumer = machine.FindConsumer("c")!.Consumer!.Clone() });
+        change.Consumer.ForgottenTo = 0;
+        await fixture.Channel.ProposeAsync(new ChannelCommand { ChangeConsumer = change });
+        await fixture.LeadAsync();
     }
 
     private static async Task<ConsumerDelivery> GiveUpAsync(ConsumerFixture fixture, ConsumerSettings settings, int count, int remembered)
