@@ -545,6 +545,7 @@ public sealed class OwnStreamTests(SharedServer server)
             "a dead letter", "null", """{"client_id":"a","subscriptions":[null]}""", """{"client_id":"a","served":[null]}""",
             """{"client_id":"a","share":{"members":[null]}}""", """{"client_id":"a","share":{"moves":[{}]}}""",
             """{"client_id":"a","share":{"members":[{"session":"b"}]}}""",
+            """{"client_id":"a","will":{"subject":"a 0\r\n\r\nRMSG B b","headers":"","payload":""}}""",
             """{"client_id":"a","expiry":4294967295,"served":[{"subscription":{"filter":""},"pass":{"denied":[],"hidden":[]}}]}""",
         ];
         var (process, logged) = (await server.GetAsync(), new List<Task>());

@@ -126,6 +126,22 @@ public sealed class AimedOutputTests(AimedOutputTests.Servers servers) : IClassF
         Assert.Equal(0, await ReadStateAsync(guest, "last_seq"));
     }
 
+    /// <summary>An answer that has passed an import counts as a request, and an imported service takes any message.</summary>
+    [Theory]
+    [InlineData("other.INFO", "$JS.API.STREAM.DELETE.kept")]
+    [InlineData("other.INFO", "kept.service")]
+    [InlineData("$JS.API.INFO", "kept.service")]
+    [InlineData("_R_.any.answer", "$JS.API.STREAM.DELETE.kept")]
+    public async Task Answer_that_the_server_passes_on_asks_nothing_that_the_user_may_not(string subject, string replyTo)
+    {
+        var guest = await servers.Hub.ConnectAsync("guest");
+
+        guest.Publish(subject, [], replyTo);
+
+        await guest.RoundTripAsync();
+        Assert.Contains("Permissions Violation for Publish with Reply", Assert.Single(guest.Errors), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("$JS.API.STREAM.PURGE.{0}")]
     [InlineData("kept.{0}.a")]
@@ -231,17 +247,20 @@ public sealed class AimedOutputTests(AimedOutputTests.Servers servers) : IClassF
                   SHOP {
                     jetstream: enabled
                     exports: [ { stream: "kept.>" } ]
-                    imports: [ { service: { account: OTHER, subject: "$JS.API.INFO" }, to: "other.INFO" } ]
+                    imports: [
+                      { service: { account: OTHER, subject: "$JS.API.INFO" }, to: "other.INFO" }
+                      { service: { account: OTHER, subject: service }, to: "kept.service" }
+                    ]
                     mappings { "mapped.*": "$1" }
                     users: [
                       { user: ann, password: ann }
-                      { user: guest, password: guest, permissions { publish { deny: [ "kept.>", "$KV.>", "_INBOX.>" ] } } }
+                      { user: guest, password: guest, permissions { publish { deny: [ "kept.>", "$KV.>", "_INBOX.>", "$JS.API.STREAM.DELETE.>" ] } } }
                       { user: service, password: service, permissions { publish: "service.>", allow_responses: true } }
                     ]
                   }
                   OTHER {
                     jetstream: enabled
-                    exports: [ { service: "$JS.API.INFO" } ]
+                    exports: [ { service: "$JS.API.INFO" }, { service: service } ]
                     imports: [ { stream: { account: SHOP, subject: "kept.>" } } ]
                     users: [ { user: importer, password: importer } ]
                   }

@@ -1,3 +1,4 @@
+using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan.Wire;
 using Xunit;
 
@@ -20,6 +21,21 @@ public sealed class ChannelTests(StreamingServer server) : StreamingTests(server
         var answer = await client.Nats.RequestAsync(subject, Google.Protobuf.MessageExtensions.ToByteArray(message));
         Assert.Equal("", PubAck.Parser.ParseFrom(answer.Payload).Error);
         Assert.Equal(channel, (await (await client.SubscribeAsync(channel)).NextAsync()).Subject);
+    }
+
+    [Theory]
+    [InlineData("two words")]
+    [InlineData("x 1 0\r\n\r\nMSG\ty")]
+    public async Task C2_Channel_name_breaks_no_protocol_line_of_a_consumer(string name)
+    {
+        var (client, channel) = (await NewClientAsync(), NewChannel(name));
+        var stream = string.Concat(channel.Select(static character => char.IsWhiteSpace(character) ? '_' : character));
+        await client.Nats.RequestAsync(client.Subjects.PubPrefix + ".any", Google.Protobuf.MessageExtensions.ToByteArray(client.NewMessage(channel, "x"u8)));
+        await client.Nats.AskJetStreamAsync($"CONSUMER.CREATE.{stream}.c", $$$"""{"stream_name":"{{{stream}}}","config":{"durable_name":"c"}}""");
+
+        var delivery = await client.Nats.RequestAsync($"$JS.API.CONSUMER.MSG.NEXT.{stream}.c", "1"u8);
+
+        Assert.Equal((stream, "x"), (delivery.Subject, delivery.Text));
     }
 
     [Fact]

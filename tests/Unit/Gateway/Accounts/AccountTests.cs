@@ -138,6 +138,43 @@ public sealed class AccountTests : IDisposable
         Assert.False(west.HasImported("$JS.API.CONSUMER.MSG.NEXT.S.c"u8));
     }
 
+    [Theory]
+    [InlineData("a 0\r\n\r\nRMSG WEST b", "", "")]
+    [InlineData("a", "b c", "")]
+    [InlineData("a", "", "b\tc")]
+    public void MessageOfTheServer_WhoseSubjectsWouldBreakTheLine_ReachesNobody(string subject, string replyTo, string stored)
+    {
+        _east.Subscribe(">");
+        var publisher = _east.Connection.Account.Router.CreatePublisher();
+        var outcome = publisher.Publish(Message(subject, replyTo) with { StoredSubject = Encoding.ASCII.GetBytes(stored) });
+        publisher.Flush();
+        Assert.Equal((0, ""), (outcome.ReceiverCount, _east.Transport.Written));
+    }
+
+    [Fact]
+    public void OpenRequests_AndTheAnswersToTheirAnswers_EndWithTheirImport()
+    {
+        var export = new ExportOptions { Subject = "price", IsService = true, HasManyResponses = true };
+        var options = Sharing(new() { Account = "EAST", Subject = "price", IsService = true }, export);
+        _accounts.Apply(options);
+        _east.Subscribe(">");
+        _west.Subscribe("inbox");
+        Publish(_west, "price", "inbox");
+        var open = _east.Transport.Written.Split(' ')[3];
+        _accounts.Apply(options with { Accounts = [.. options.Accounts, new AccountOptions { Name = "NORTH" }] });
+        _east.Connection.Dispatcher.Dispatch(Message(open, "back") with { Payload = "x"u8, TotalSizeDigits = "1"u8 });
+        _east.Connection.Dispatcher.Flush();
+        var (back, east) = (_west.Transport.Written.Split(' ')[3], _accounts.Find("EAST")!.Replies);
+        Assert.False(east.IsAbandoned(Encoding.ASCII.GetBytes(open)));
+
+        _accounts.Apply(options with { Accounts = [options.Accounts[0], options.Accounts[1] with { Imports = [] }] });
+
+        var before = _west.Transport.Written;
+        Assert.True(east.IsAbandoned(Encoding.ASCII.GetBytes(open)));
+        Publish(_east, open);
+        Assert.Equal((before, 0), (_west.Transport.Written, Publish(_west, back)));
+    }
+
     [Fact]
     public void UnansweredRequestsOfOneImporter_CostNoOtherItsAnswer()
     {

@@ -11,6 +11,7 @@ public sealed class MessageSubjectsTests
     [Theory]
     [InlineData("orders.new", "", "orders.new")]
     [InlineData("EAST/orders.new", "", "orders.new")]
+    [InlineData("two words.a\r\n\tb", "", "two_words.a___b")]
     [InlineData("EAST/orders.new", "other", "other")]
     public void AMessageWithoutASubject_HasTheNameOfItsChannel(string channel, string subject, string expected)
     {
