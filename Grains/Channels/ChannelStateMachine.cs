@@ -85,12 +85,13 @@ public sealed class ChannelStateMachine
 
     /// <summary>
     /// The first message that some subscription has not acknowledged; without subscriptions, the first stored message. Volatile consumers are left out: their
-    /// positions are not known here.
+    /// positions are not known here. A consumer that has forgotten given-up messages may lack the ack of any message up to the last of those.
     /// </summary>
     public ulong FirstUnacknowledged => Math.Clamp(
         _subscriptions.All.Concat(_consumers.All)
             .Where(static subscription => subscription.Consumer is not { IsVolatile: true })
-            .Min(static subscription => (ulong?)subscription.FirstUnacknowledged) ?? FirstSequence,
+            .Min(subscription => subscription.Consumer?.ForgottenTo >= FirstSequence ? FirstSequence : (ulong?)subscription.FirstUnacknowledged)
+        ?? FirstSequence,
         FirstSequence,
         LastSequence + 1);
 

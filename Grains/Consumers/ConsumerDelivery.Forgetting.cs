@@ -23,7 +23,8 @@ internal sealed partial class ConsumerDelivery
 
     private void ForgetIfDue()
     {
-        if (_plan.Failed.GivenUp.Count >= MinRemembered + ForgettingStep && !_isForgetting && !HasDeadLetters && MayForget)
+        // Earlier releases forgot all but the newest without a mark. So a consumer that has that many gets one, even if it has nothing to forget now.
+        if (_plan.Failed.GivenUp.Count >= MinRemembered + (_forgottenTo == 0 ? 0 : ForgettingStep) && !_isForgetting && !HasDeadLetters && MayForget)
         {
             _ = ForgetOldestAsync();
         }
@@ -34,7 +35,8 @@ internal sealed partial class ConsumerDelivery
         _isForgetting = true;
         try
         {
-            if (await TryForgetAsync([.. _plan.Failed.GivenUp.SkipLast(MinRemembered)]) is not [])
+            var givenUp = _plan.Failed.GivenUp;
+            if (givenUp.Count > MinRemembered ? await TryForgetAsync([.. givenUp.SkipLast(MinRemembered)]) is not [] : await TryMarkAsync(givenUp.First()))
             {
                 // More may have been given up meanwhile.
                 Wake();
@@ -53,27 +55,33 @@ internal sealed partial class ConsumerDelivery
     private async Task<List<ulong>> TryForgetAsync(List<ulong> sequences)
     {
         var plan = _plan;
-        if (sequences.Count == 0 || !MayForget)
+        if (sequences.Count == 0 || !MayForget || !await TryMarkAsync(sequences[^1]))
         {
-            return [];
-        }
-
-        _forgottenTo = Math.Max(_forgottenTo, sequences[^1]);
-        try
-        {
-            if (_number is { } number)
-            {
-                await LogRecordAsync(number);
-            }
-        }
-        catch (ReplicaUnavailableException)
-        {
-            // They stay given up, for a later turn or the next leader.
             return [];
         }
 
         var forgotten = MayForget && plan == _plan ? sequences.FindAll(plan.Failed.IsGivenUp) : [];
         forgotten.ForEach(End);
         return forgotten;
+    }
+
+    /// <summary>Raises the mark to a sequence. False if the log has not taken it.</summary>
+    private async Task<bool> TryMarkAsync(ulong sequence)
+    {
+        _forgottenTo = Math.Max(_forgottenTo, sequence);
+        try
+        {
+            if (_number is { } number)
+            {
+                await LogRecordAsync(number);
+            }
+
+            return true;
+        }
+        catch (ReplicaUnavailableException)
+        {
+            // The messages stay given up, for a later turn or the next leader.
+            return false;
+        }
     }
 }
