@@ -63,9 +63,12 @@ public readonly ref struct NewRecord
         return fault;
     }
 
-    /// <summary>Checks a subject alone. One with a blank or a line end would break the protocol line that delivers its message.</summary>
+    /// <summary>Whether a subject has a blank or a line end, and so would break the protocol line that delivers its message.</summary>
+    public static bool BreaksLine(ReadOnlySpan<byte> subject) => subject.ContainsAny((byte)' ', (byte)'\t', (byte)'\n');
+
+    /// <summary>Checks a subject alone.</summary>
     public static RecordFault CheckSubject(ReadOnlySpan<byte> subject) => subject.Length > MaxNameBytes ? RecordFault.SubjectTooLong
-        : subject.ContainsAny((byte)' ', (byte)'\t', (byte)'\n') ? RecordFault.SubjectInvalid
+        : BreaksLine(subject) ? RecordFault.SubjectInvalid
         : RecordFault.None;
 
     /// <summary>The same check, for parts that the server has made or checked itself.</summary>

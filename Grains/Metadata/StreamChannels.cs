@@ -49,7 +49,7 @@ internal static class StreamChannels
     {
         Name = Of(channel),
         Channel = channel,
-        Subjects = [ChannelKey.Parse(channel).Name],
+        Subjects = [MessageSubjects.DefaultOf(channel)],
         IsCapturing = false,
         MaxMessages = limits.MaxMessages,
         MaxBytes = limits.MaxBytes,

@@ -6,6 +6,7 @@ using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Records;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Gateway.Mqtt.Stores;
@@ -155,9 +156,10 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
         return payload;
     }
 
-    /// <summary>The deserializer lets null through wherever it stands, and any text for a filter.</summary>
+    /// <summary>The deserializer lets null through wherever it stands, and any text for a filter or a subject.</summary>
     private static bool IsWhole(SessionRecord record) =>
         record is { ClientId: not null, Will: null or { Subject: not null, Headers: not null, Payload: not null } }
+        && (record.Will is null || !NewRecord.BreaksLine(Encoding.UTF8.GetBytes(record.Will.Subject)))
         && Array.TrueForAll(record.Subscriptions, static one => one?.Filter is not null)
         && Array.TrueForAll(record.Passes ?? [], IsWhole)
         && Array.TrueForAll(
@@ -210,7 +212,7 @@ internal sealed partial class SessionStore(MqttStream stream, MqttStream log, Mq
     private StoredSession Decode(StoredMessage message)
     {
         SessionRecord? record = null;
-        var reason = "a part of it is missing";
+        var reason = "a part of it is missing or invalid";
         try
         {
             record = JsonSerializer.Deserialize(message.Payload, SessionJson.Default.SessionRecord);

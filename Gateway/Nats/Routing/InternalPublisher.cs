@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using Bayou.Gateway.Protocol;
+using Bayou.Records;
 
 namespace Bayou.Gateway.Routing;
 
@@ -90,7 +91,7 @@ public sealed class InternalPublisher
         var group = length <= MaxStackBytes ? stackalloc byte[length] : new byte[length];
         ClusterPeer.AddressPrefix.CopyTo(group);
         address.CopyTo(group[^address.Length..]);
-        return connection.Admits(message) ? _dispatcher.SendTo(connection, Measure(message, digits), group) : default;
+        return FitsLine(message) && connection.Admits(message) ? _dispatcher.SendTo(connection, Measure(message, digits), group) : default;
     }
 
     /// <summary>Whether a part of this server, such as a stream or an imported service, would get a message to this subject.</summary>
@@ -116,6 +117,14 @@ public sealed class InternalPublisher
         return unmeasured.WithSizes(digits.Slice(totalCount, headerCount), digits[..totalCount]);
     }
 
-    private PublishOutcome Send(in PublishedMessage message) =>
-        _uplink is null ? _dispatcher.Dispatch(message) : _dispatcher.Send(message, _uplink.Connection);
+    /// <summary>
+    /// No parser has seen these subjects, and parts of them come from users. Another server would obey what follows a line end, in any account. So such a
+    /// message reaches nobody.
+    /// </summary>
+    private static bool FitsLine(in PublishedMessage message) =>
+        !NewRecord.BreaksLine(message.Subject) && !NewRecord.BreaksLine(message.ReplyTo) && !NewRecord.BreaksLine(message.StoredSubject);
+
+    private PublishOutcome Send(in PublishedMessage message) => !FitsLine(message) ? default
+        : _uplink is null ? _dispatcher.Dispatch(message)
+        : _dispatcher.Send(message, _uplink.Connection);
 }
