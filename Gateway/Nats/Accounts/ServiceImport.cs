@@ -19,6 +19,7 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
     /// <summary>For an import that names the acks of a stream by their short subjects: the patterns of the long ones.</summary>
     private readonly byte[][] _longAcks = TranslateAcks(SubjectRenaming.Of(options));
     private InternalSubscription[] _ofLongAcks = [];
+    private volatile bool _hasEnded;
 
     public ImportOptions Options { get; } = options;
 
@@ -30,6 +31,9 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
 
     public bool TakesProbes => true;
 
+    /// <summary>Whether the account has lost this import. Requests that are still open get no more answers then.</summary>
+    public bool HasEnded => _hasEnded;
+
     public void Begin()
     {
         accounts.Arrivals.Note(exporter);
@@ -40,6 +44,7 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
 
     public void End()
     {
+        _hasEnded = true;
         importer.Router.Unsubscribe(Subscription!);
         Array.ForEach(_ofLongAcks, importer.Router.Unsubscribe);
     }
@@ -121,7 +126,7 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
         var isBatch = ServiceReplies.LengthOfShared(message.ReplyTo) < message.ReplyTo.Length;
         var isShared = Options.IsShared && !message.IsAnonymous;
         var measurement = isBatch ? null : ServiceMeasurement.Begin(message, Export, exporter, isShared, accounts, dispatcher);
-        var replyTo = isRenamed ? exporter.Replies.Expect(importer.Replies, message.ReplyTo, Export, measurement) : message.ReplyTo;
+        var replyTo = isRenamed ? exporter.Replies.Expect(importer.Replies, message.ReplyTo, Export, this, measurement) : message.ReplyTo;
         var isDenied = !message.StoredSubject.IsEmpty && ReachesOwner(subject, message.StoredSubject) && !importer.SendsTo(exporter, message.StoredSubject);
         var request = isDenied ? DeniedSubjects.Mark(message) : message;
         var headers = RequestInfo.Add(request, importer, accounts, Options.IsShared);

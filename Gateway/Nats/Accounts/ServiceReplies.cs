@@ -86,8 +86,10 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
     /// <param name="requester">The reply router of the requesting account.</param>
     /// <param name="replyTo">The original reply subject in the requesting account.</param>
     /// <param name="export">Says how many replies may come, and for how long.</param>
+    /// <param name="import">The import with which the right to replies ends.</param>
     /// <param name="measurement">Measures the latency of the first reply; null if this request is not measured.</param>
-    public byte[] Expect(ServiceReplies requester, ReadOnlySpan<byte> replyTo, ExportOptions export, ServiceMeasurement? measurement = null)
+    public byte[] Expect(
+        ServiceReplies requester, ReadOnlySpan<byte> replyTo, ExportOptions export, ServiceImport? import = null, ServiceMeasurement? measurement = null)
     {
         var shared = replyTo[..LengthOfShared(replyTo)];
         var isBatch = shared.Length < replyTo.Length;
@@ -126,7 +128,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
             }
 
             var own = CollectionsMarshal.GetValueRefOrAddDefault(_byRequester, requester, out _) ??= new();
-            var awaited = new Awaited(subject, requester, shared.ToArray(), export, measurement, time.GetTimestamp(), isBatch);
+            var awaited = new Awaited(subject, requester, shared.ToArray(), export, import, measurement, time.GetTimestamp(), isBatch);
             _bySubject.Add(subject, own.AddLast(awaited));
         }
 
@@ -201,7 +203,7 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
         {
             // A reply may have a reply subject of its own, which must be routed back in turn.
             request.Requester.Listen();
-            replyTo = request.Requester.Expect(this, replyTo, request.Export);
+            replyTo = request.Requester.Expect(this, replyTo, request.Export, request.Import);
         }
 
         var target = request.IsBatch ? [.. request.ReplyTo, .. message.Subject[request.Subject.Length..]] : request.ReplyTo;
@@ -255,8 +257,9 @@ internal sealed class ServiceReplies(SubjectRouter router, TimeProvider time, st
         }
     }
 
-    private bool HasExpired(in Awaited request) => time.GetElapsedTime(request.Since) > request.Export.Threshold;
+    private bool HasExpired(in Awaited request) => time.GetElapsedTime(request.Since) > request.Export.Threshold || request.Import is { HasEnded: true };
 
     private readonly record struct Awaited(
-        byte[] Subject, ServiceReplies Requester, byte[] ReplyTo, ExportOptions Export, ServiceMeasurement? Measurement, long Since, bool IsBatch);
+        byte[] Subject, ServiceReplies Requester, byte[] ReplyTo, ExportOptions Export, ServiceImport? Import, ServiceMeasurement? Measurement, long Since,
+        bool IsBatch);
 }
