@@ -252,9 +252,9 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
     }
 
     /// <summary>
-    /// The server answers with all rights, so a restricted user must not aim it at a stream to which it may not publish: the answer could replace a key's
-    /// value. The usual inboxes pass without a lookup. A client that answers does so with its own rights. But one that may answer whatever it receives could
-    /// send the request to itself, and so gain the right to any subject that the server serves.
+    /// The server answers with all rights, so a restricted user must not aim it at a subject that the server serves, and to which the user may not publish:
+    /// the answer could replace a key's value, or be obeyed. The usual inboxes pass without a lookup. A client that answers does so with its own rights. But
+    /// one that may answer whatever it receives could send the request to itself, and so gain the right to such a subject.
     /// </summary>
     private bool MayNameReply(in PublishCommand command)
     {
@@ -264,13 +264,8 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
             return true;
         }
 
-        var isAimed = (permissions.MayAnswer && IsAnsweredByServer(command.ReplyTo)) || (IsStored(command.ReplyTo) && IsAnsweredByServer(command.Subject));
-        return !isAimed || permissions.Grants(command.ReplyTo);
+        return !IsAnsweredByServer(command.ReplyTo) || !(permissions.MayAnswer || IsAnsweredByServer(command.Subject)) || permissions.Grants(command.ReplyTo);
     }
-
-    /// <summary>An alias is the name of a bucket under its domain.</summary>
-    private bool IsStored(ReadOnlySpan<byte> subject) => Array.Exists(
-        Connection.Dispatcher.Match(subject).Internals, static own => own.Subscriber is { IsReceiver: true, IsSilent: false } || own.Forwarder is SubjectAlias);
 
     private bool IsAnsweredByServer(ReadOnlySpan<byte> subject)
     {
@@ -291,8 +286,8 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
         return false;
     }
 
-    /// <summary>The answer of an imported service enters this account with all rights too.</summary>
-    private bool IsServed(ReadOnlySpan<byte> subject) => subject.StartsWith("$JS."u8) || subject.StartsWith("$SYS."u8)
+    /// <summary>The answer of an imported service enters this account with all rights too, as does the answer to an answer.</summary>
+    private bool IsServed(ReadOnlySpan<byte> subject) => subject.StartsWith("$JS."u8) || subject.StartsWith("$SYS."u8) || subject.StartsWith("_R_."u8)
         || Connection.Account.HasImported(subject)
         || Array.Exists(Connection.Dispatcher.Match(subject).Internals, static own => own.Subscriber is { IsSilent: false });
 
