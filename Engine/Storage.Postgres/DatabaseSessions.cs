@@ -34,6 +34,32 @@ public static class DatabaseSessions
             .Build();
     }
 
+    /// <summary>Opens a connection. Whatever prevents that comes as an exception of the driver, so that the caller waits as for a refused login.</summary>
+    internal static NpgsqlConnection LogIn(this NpgsqlDataSource database)
+    {
+        try
+        {
+            return database.OpenConnection();
+        }
+        catch (Exception exception) when (IsOfLogin(exception))
+        {
+            throw LoginFailure(exception);
+        }
+    }
+
+    /// <inheritdoc cref="LogIn"/>
+    internal static async Task<NpgsqlConnection> LogInAsync(this NpgsqlDataSource database, CancellationToken cancellation)
+    {
+        try
+        {
+            return await database.OpenConnectionAsync(cancellation);
+        }
+        catch (Exception exception) when (IsOfLogin(exception))
+        {
+            throw LoginFailure(exception);
+        }
+    }
+
     /// <summary>
     /// Whether each connection keeps a session to itself. A pool may instead lend a different session for each transaction. A pool does not announce that: it
     /// shows only when two connections need a session at the same time.
@@ -46,19 +72,24 @@ public static class DatabaseSessions
     public static async Task<bool> AreKeptAsync(string connectionString, string? searchPath = null, CancellationToken cancellation = default)
     {
         var settings = new NpgsqlConnectionStringBuilder(connectionString) { SearchPath = null, Pooling = false };
-        await using var one = new NpgsqlConnection(settings.ConnectionString);
-        await one.OpenAsync(cancellation);
+        await using var database = NpgsqlDataSource.Create(settings);
+        await using var one = await database.LogInAsync(cancellation);
         if (searchPath is not null && await AskAsync<string>(one, "SHOW search_path", cancellation) == searchPath)
         {
             return true;
         }
 
         var session = await AskAsync<int>(one, Session, cancellation);
-        await using var other = new NpgsqlConnection(settings.ConnectionString);
-        await other.OpenAsync(cancellation);
+        await using var other = await database.LogInAsync(cancellation);
         await using var transaction = await other.BeginTransactionAsync(cancellation);
         return await AskAsync<int>(other, Session, cancellation) != session && await AskAsync<int>(one, Session, cancellation) == session;
     }
+
+    /// <summary>The driver reads certificates and the password file for each connection, and passes on whatever that throws.</summary>
+    private static bool IsOfLogin(Exception exception) =>
+        exception is not (NpgsqlException or OperationCanceledException or ObjectDisposedException) && !DatabaseAwayException.IsCauseOf(exception);
+
+    private static NpgsqlException LoginFailure(Exception cause) => new($"The login cannot be prepared: {cause.Message}", cause);
 
     private static NpgsqlCommand Command(NpgsqlConnection connection, string searchPath) =>
         new(SetPath, connection) { Parameters = { new() { Value = searchPath } } };

@@ -331,7 +331,7 @@ public sealed class PostgresStore : ISiloStore
         }
 
         await using var database = Connect(options);
-        await using (var connection = await database.OpenConnectionAsync(cancellation))
+        await using (var connection = await database.LogInAsync(cancellation))
         {
             await StoreOwner.RequireDurabilityAsync(connection, cancellation);
             await using var whole = new NpgsqlCommand(StoreTables.AreWhole, connection);

@@ -75,7 +75,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     public long Attach(Func<IEnumerable<(GroupId Group, ulong Sequence)>> newest)
     {
         Detach();
-        var connection = database.OpenConnection();
+        var connection = database.LogIn();
         try
         {
             connection.Notice += (_, notice) => _isDoubtful |= notice.Notice.Routine == GaveUpOnStandby;

@@ -51,7 +51,7 @@ internal sealed class StoreDatabase(NpgsqlDataSource database, long epoch, Guid 
 
     public (List<GroupRow> Groups, List<StoredEntry> Entries) ReadGroups()
     {
-        using var connection = database.OpenConnection();
+        using var connection = database.LogIn();
         using var transaction = connection.BeginTransaction(IsolationLevel.RepeatableRead);
 
         // Very few rows are needed from tables that may be large, so force index lookups per group, whatever the statistics say.
@@ -144,7 +144,7 @@ internal sealed class StoreDatabase(NpgsqlDataSource database, long epoch, Guid 
 
     private List<T> Query<T>(string text, Func<NpgsqlDataReader, T> read, params ReadOnlySpan<long> parameters)
     {
-        using (var connection = database.OpenConnection())
+        using (var connection = database.LogIn())
         {
             try
             {
@@ -163,14 +163,14 @@ internal sealed class StoreDatabase(NpgsqlDataSource database, long epoch, Guid 
             }
         }
 
-        using var fresh = database.OpenConnection();
+        using var fresh = database.LogIn();
         return Query(fresh, text, read, parameters);
     }
 
     /// <summary>Statements that are sent together form one transaction.</summary>
     private int Execute(IEnumerable<Statement> statements)
     {
-        using var connection = database.OpenConnection();
+        using var connection = database.LogIn();
         using var batch = new NpgsqlBatch(connection);
         foreach (var statement in statements)
         {

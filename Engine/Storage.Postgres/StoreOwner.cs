@@ -59,8 +59,7 @@ internal static class StoreOwner
     public static async Task<ClaimedStore> ClaimAsync(
         NpgsqlDataSource database, StoreWatch watch, string server, Guid claim, int knownLevel, TimeProvider time, CancellationToken cancellation)
     {
-        await using var create = Command(database, Create, Chance.NewGuid(), Guid.Empty);
-        await create.ExecuteNonQueryAsync(cancellation);
+        await ExecuteAsync(database, Create, [Chance.NewGuid(), Guid.Empty], cancellation);
         var start = time.GetTimestamp();
         while (!await watch.IsFreeAsync(cancellation))
         {
@@ -72,14 +71,11 @@ internal static class StoreOwner
             await Task.Delay(Pause, time, cancellation);
         }
 
-        await using (var end = Command(database, StoreConnection.EndSession, watch.Epoch))
-        {
-            await end.ExecuteNonQueryAsync(cancellation);
-        }
+        await ExecuteAsync(database, StoreConnection.EndSession, [watch.Epoch], cancellation);
 
         // A pool may have handed the terminated session to this server, whose next request would then fail.
         database.Clear();
-        await using var connection = await database.OpenConnectionAsync(cancellation);
+        await using var connection = await database.LogInAsync(cancellation);
         await using var transaction = await connection.BeginTransactionAsync(cancellation);
         await using (var known = new NpgsqlCommand($"SET LOCAL bayou.level = {knownLevel}", connection))
         {
@@ -115,15 +111,12 @@ internal static class StoreOwner
 
     private static StoreInUseException InUse(StoreWatch watch) => new($"The store in the database is in use by another server: {watch.Owner}");
 
-    private static NpgsqlCommand Command(NpgsqlDataSource database, string text, params ReadOnlySpan<object> parameters)
+    private static async Task ExecuteAsync(NpgsqlDataSource database, string text, object[] parameters, CancellationToken cancellation)
     {
-        var command = database.CreateCommand(text);
-        foreach (var parameter in parameters)
-        {
-            command.Parameters.Add(new() { Value = parameter });
-        }
-
-        return command;
+        await using var connection = await database.LogInAsync(cancellation);
+        await using var command = new NpgsqlCommand(text, connection);
+        command.Parameters.AddRange(Array.ConvertAll(parameters, static value => new NpgsqlParameter { Value = value }));
+        await command.ExecuteNonQueryAsync(cancellation);
     }
 }
 

@@ -64,13 +64,14 @@ public sealed class StoreWatch : IDisposable
     {
         try
         {
-            await using var whole = _database.CreateCommand(StoreTables.AreWhole);
+            await using var connection = await _database.LogInAsync(cancellation);
+            await using var whole = new NpgsqlCommand(StoreTables.AreWhole, connection);
             if (await whole.ExecuteScalarAsync(cancellation) is false)
             {
                 return AwaitRestore();
             }
 
-            await using var command = _database.CreateCommand(OwnerRow.Query);
+            await using var command = new NpgsqlCommand(OwnerRow.Query, connection);
             await using var reader = await command.ExecuteReaderAsync(cancellation);
             if (!await reader.ReadAsync(cancellation))
             {
