@@ -60,9 +60,8 @@ internal static class ServerProcess
             if (place is not null && await TakeoverPhase.RunAsync(options, loaded, files, place))
             {
                 // A standby goes on with what it has reloaded, or users that were removed meanwhile would get in again.
-                (store, var current) = await OpenStoreAsync(place, options, loaded, source);
-                source = source with { Options = current };
-                options = current with { Gateway = files.Apply(current.Gateway, out tooFew) };
+                (store, source) = await OpenStoreAsync(place, options, loaded, source);
+                options = source.Options with { Gateway = files.Apply(source.Options.Gateway, out tooFew) };
             }
 
             if (place is not null && store is null)
@@ -155,12 +154,12 @@ internal static class ServerProcess
     /// <summary>
     /// Opens the store. A server of a fault tolerance group waits until the others release it; null if the process was told to stop meanwhile.
     /// </summary>
-    private static async Task<(ISiloStore? Store, ServerOptions Options)> OpenStoreAsync(
+    private static async Task<(ISiloStore? Store, ConfigSource Source)> OpenStoreAsync(
         StoreLocation place, ServerOptions options, LoadResult loaded, ConfigSource source)
     {
         try
         {
-            return (await place.OpenAsync(Stop), source.Options);
+            return (await place.OpenAsync(Stop), source);
         }
         catch (StoreInUseException) when (options.Streaming.FaultToleranceGroup.Length > 0)
         {

@@ -1,4 +1,5 @@
 using Bayou.Gateway;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Pages.Streaming;
 using Bayou.Gateway.Peers.Routes;
 using Bayou.Gateway.SystemServices.Monitoring;
@@ -29,8 +30,8 @@ internal static class Standby
     /// <summary>Pause before the next attempt if the store seemed free but could not be opened.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns the store once this server has it, or null if the process was told to stop; and the options that reloads have left in force.</summary>
-    public static async Task<(ISiloStore? Store, ServerOptions Options)> WaitAsync(
+    /// <summary>Returns the store once this server has it, or null if the process was told to stop; and the configuration that reloads have left in force.</summary>
+    public static async Task<(ISiloStore? Store, ConfigSource Source)> WaitAsync(
         StoreLocation place, Action<Exception> fail, ServerOptions options, IConfiguration configuration, ConfigSource source)
     {
         await using var server = Build(place, options, configuration, source);
@@ -42,7 +43,7 @@ internal static class Standby
         }
         catch (OperationCanceledException) when (SignalLifetime.Of(server) is { IsToldToEnd: true })
         {
-            return (null, source.Options);
+            return (null, source);
         }
 
         var lameDuck = server.Services.GetRequiredService<LameDuck>();
@@ -67,7 +68,11 @@ internal static class Standby
         await server.StopAsync();
         place.Notes.Hold();
         server.Services.FlushLogs();
-        return (store, server.Services.GetRequiredService<ConfigReloader>().Options);
+        return (store, source with
+        {
+            Options = server.Services.GetRequiredService<ConfigReloader>().Options,
+            Standby = server.Services.GetRequiredService<ReloadableSettings>().Now,
+        });
     }
 
     /// <summary>Opens the store if it is free. Clients are served meanwhile, and the process can be stopped.</summary>

@@ -1,6 +1,7 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.JetStream;
+using Bayou.Gateway.Logins;
 using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Mqtt;
 using Bayou.Gateway.Pages.Streaming;
@@ -72,6 +73,8 @@ internal static class CommonServices
 
     /// <summary>Adds core NATS: listeners, accounts, routes, and the reload of their configuration.</summary>
     public static IServiceCollection AddNatsServer(this IServiceCollection services, ServerOptions options, ConfigSource source) => services
+        .AddSingleton(provider => new ReloadableSettings(
+            provider.GetRequiredService<GatewayOptions>(), provider.GetRequiredService<TimeProvider>(), provider.GetService<AccountFiles>(), source.Standby))
         .AddGateway(options.Gateway)
         .AddSingleton<AccountFiles, SyncedAccountFiles>()
         .AddSingleton(source)

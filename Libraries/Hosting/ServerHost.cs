@@ -80,7 +80,8 @@ internal static class ServerHost
 
         if (server.Services.GetService<UplinkClient>() is { } uplink)
         {
-            await uplink.ConnectAsync();
+            // A standby that takes over may be the last of its group, and its NATS server may have gone down with the active one.
+            await uplink.ConnectAsync(mayWait: server.Services.GetRequiredService<ConfigSource>().Standby is not null);
         }
 
         await server.StartAsync(cancellation);

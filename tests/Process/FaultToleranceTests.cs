@@ -48,6 +48,45 @@ public sealed class FaultToleranceTests
         await again.WaitForLogAsync(Ready);
     }
 
+    [Fact]
+    public async Task Standby_takes_over_while_its_certificate_is_half_renewed()
+    {
+        using var directory = new TemporaryDirectory();
+        using var certificates = new TestCertificates();
+        var (certificate, key) = (certificates.CertificateFile("server"), certificates.KeyFile("server"));
+        await using var active = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = ["-ft_group", "pair"] });
+        await using var standby = ServerProcess.Begin(
+            new ServerLaunch { Directory = directory.Path, Flags = ["-ft_group", "pair", "-tls", "-tlscert", certificate, "-tlskey", key] });
+        await standby.WaitForLogAsync("Standby of group pair");
+
+        File.Copy(certificates.CertificateFile("renewed"), certificate, overwrite: true);
+        await active.KillAsync();
+
+        await standby.WaitForLogAsync(Ready);
+        Assert.Equal(HttpStatusCode.OK, await AskAsync(standby));
+    }
+
+    [Fact]
+    public async Task Standby_takes_over_while_its_NATS_server_is_away()
+    {
+        using var directory = new TemporaryDirectory();
+        using var other = new TemporaryDirectory();
+        await using var nats = await ServerProcess.StartAsync(new ServerLaunch { Directory = other.Path, Flags = ["-cid", "other"] });
+        string[] flags = ["-ft_group", "pair", "-ns", $"nats://127.0.0.1:{nats.Port}"];
+        await using var active = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = flags });
+        await using var standby = ServerProcess.Begin(new ServerLaunch { Directory = directory.Path, Flags = flags });
+        await standby.WaitForLogAsync("Standby of group pair");
+
+        await nats.KillAsync();
+        await active.KillAsync();
+        await standby.WaitForLogAsync(Ready);
+
+        await using var back = await nats.StartAgainAsync();
+        await using var connection = await NatsConnection.ConnectAsync(back.Port);
+        await WaitUntilServedAsync(connection);
+        await (await StanClient.ConnectAsync(connection)).PublishAsync("pair", "after");
+    }
+
     /// <summary>A server of a group or a partition gives out ack inboxes of another form, and subscriptions outlive a restart.</summary>
     [Theory]
     [InlineData("", "ft_group: pair")]

@@ -86,26 +86,32 @@ public sealed record GatewaySettings
     /// <param name="options">The options.</param>
     /// <param name="time">Clock that decides which account imports have expired.</param>
     /// <param name="files">The file system under the directory of accounts; null for one that syncs nothing.</param>
+    /// <param name="standby">The settings of this process before it took over. Their certificates stay, since the files may be half renewed by now.</param>
     /// <exception cref="InvalidDataException">A certificate or an account cannot be read; the message is for an operator.</exception>
-    public static GatewaySettings Of(GatewayOptions options, TimeProvider time, AccountFiles? files = null) => Make(options, time, files, before: null);
+    public static GatewaySettings Of(GatewayOptions options, TimeProvider time, AccountFiles? files = null, GatewaySettings? standby = null) =>
+        Make(options, time, files, before: null, standby);
 
-    private static GatewaySettings Make(GatewayOptions options, TimeProvider time, AccountFiles? files, OperatorAccounts? before)
+    private static GatewaySettings Make(GatewayOptions options, TimeProvider time, AccountFiles? files, OperatorAccounts? before, GatewaySettings? standby = null)
     {
         if (!options.Operator.IsUsed)
         {
-            return new GatewaySettings(options, new ClientAuthenticators(options));
+            return Create(new ClientAuthenticators(options), accounts: null);
         }
 
         var directory = options.Operator.Directory is { } path ? new AccountDirectory(files ?? new AccountFiles(), path) : null;
         var accounts = OperatorAccounts.Load(options.Operator, time.GetUtcNow().ToUnixTimeSeconds(), before, directory);
-        if (accounts.Url is not null)
+        if (accounts.Url is not null && standby is null)
         {
             // The resolver reads these certificates later, when a reload can no longer be refused.
             _ = new TlsHandshake(options.Operator.UrlTls);
         }
 
         options = accounts.ApplyTo(options);
-        return new GatewaySettings(options, new ClientAuthenticators(options, accounts), accounts) { Directory = directory };
+        return Create(new ClientAuthenticators(options, accounts), accounts) with { Directory = directory };
+
+        GatewaySettings Create(ClientAuthenticators authenticators, OperatorAccounts? accounts) => standby is null
+            ? new GatewaySettings(options, authenticators, accounts)
+            : standby with { Options = options, Authenticators = authenticators, Accounts = accounts, Version = 0 };
     }
 
     /// <summary>Builds the next version of the settings from new options.</summary>

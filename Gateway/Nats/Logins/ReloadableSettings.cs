@@ -4,9 +4,9 @@ using Bayou.Gateway.Settings;
 namespace Bayou.Gateway.Logins;
 
 /// <summary>Holds the current options together with the users and certificates that were loaded for them, so that a reload replaces all in one step.</summary>
-public sealed class ReloadableSettings(GatewayOptions options, TimeProvider time, AccountFiles? files = null) : CurrentSettings
+public sealed class ReloadableSettings(GatewayOptions options, TimeProvider time, AccountFiles? files = null, GatewaySettings? standby = null) : CurrentSettings
 {
-    private GatewaySettings _now = GatewaySettings.Of(options, time, files);
+    private GatewaySettings _now = GatewaySettings.Of(options, time, files, standby);
 
     /// <inheritdoc/>
     public override GatewayOptions Options => Now.Options;

@@ -1,3 +1,4 @@
+using Bayou.Gateway.Logins;
 using Bayou.Hosting.Configuration;
 
 namespace Bayou.Hosting.Reloading;
@@ -6,4 +7,8 @@ namespace Bayou.Hosting.Reloading;
 /// <param name="Options">The options loaded at the start.</param>
 /// <param name="Files">The budget of file descriptors, as measured at the start.</param>
 /// <param name="Load">Loads the configuration again, with the same command line.</param>
-internal sealed record ConfigSource(ServerOptions Options, FileBudget Files, Func<LoadResult> Load);
+internal sealed record ConfigSource(ServerOptions Options, FileBudget Files, Func<LoadResult> Load)
+{
+    /// <summary>What the process has served with as a standby; null if it has not stood by.</summary>
+    public GatewaySettings? Standby { get; init; }
+}

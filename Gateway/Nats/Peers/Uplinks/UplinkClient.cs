@@ -45,8 +45,9 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
     }
 
     /// <summary>Connects for the first time. Without that the server is of no use, and should not start.</summary>
+    /// <param name="mayWait">Whether the server starts all the same, and goes on trying as after a lost connection.</param>
     /// <exception cref="IOException">No server can be reached, or none lets this one in; the message says why.</exception>
-    public async Task ConnectAsync()
+    public async Task ConnectAsync(bool mayWait = false)
     {
         UplinkLink? link = null;
         IOException? failure = null;
@@ -63,7 +64,7 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
             }
         }
 
-        _running = ReportAsync(KeepAsync(link ?? throw failure!, _stopping.Token));
+        _running = ReportAsync(KeepAsync(link is null && !mayWait ? throw failure! : link, _stopping.Token));
     }
 
     /// <summary>Completes when the subscriptions made so far are known at the other end, if there is a connection.</summary>
@@ -138,9 +139,9 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
         }
     }
 
-    private Task KeepAsync(UplinkLink first, CancellationToken stopping)
+    private Task KeepAsync(UplinkLink? first, CancellationToken stopping)
     {
-        var (ready, lost, hasReported) = ((UplinkLink?)first, first.Url, false);
+        var (ready, lost, hasReported) = (first, first?.Url ?? _options.Urls[^1], false);
         return Redial.RunAsync(AttemptAsync, LongestPause, _services.Time, stopping);
 
         async Task<NextDial> AttemptAsync()
