@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Globalization;
 using System.Net.Sockets;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
@@ -27,11 +28,18 @@ internal sealed class ClusterStorage(IGrainStorage database, string clusterId, R
             session.Cluster ??= host.Cluster;
         }
 
-        return AskAsync(() => database.WriteStateAsync(stateName, Own(grainId), grainState));
+        return ChangeAsync(stateName, grainId, grainState, () => database.WriteStateAsync(stateName, Own(grainId), grainState));
     }
 
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
-        AskAsync(() => database.ClearStateAsync(stateName, Own(grainId), grainState));
+        ChangeAsync(stateName, grainId, grainState, () => database.ClearStateAsync(stateName, Own(grainId), grainState));
+
+    /// <summary>A row that was deleted and made again counts its versions anew, but has a later epoch.</summary>
+    private static bool IsOlder<T>(GrainState<T> stored, IGrainState<T> own) =>
+        stored is { RecordExists: true, State: SessionState before } && own.State is SessionState now
+        && long.TryParse(stored.ETag, CultureInfo.InvariantCulture, out var storedVersion)
+        && long.TryParse(own.ETag, CultureInfo.InvariantCulture, out var ownVersion)
+        && (before.Epoch, storedVersion).CompareTo((now.Epoch, ownVersion)) < 0;
 
     private static async Task AskAsync(Func<Task> ask)
     {
@@ -44,6 +52,30 @@ internal sealed class ClusterStorage(IGrainStorage database, string clusterId, R
 #pragma warning disable MA0054 // The driver's exception stays here: Orleans does not carry its type to other processes, and would tell them of that instead.
             throw new OrleansException($"The database does not answer: {exception.Message}");
 #pragma warning restore MA0054
+        }
+    }
+
+    /// <summary>
+    /// After a failover the database may have an older row of a session, which lacks subscriptions that its client relies on. The grain knows better, so its
+    /// change replaces that row. Any other conflict means that another activation has written.
+    /// </summary>
+    private async Task ChangeAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState, Func<Task> change)
+    {
+        try
+        {
+            await AskAsync(change);
+        }
+        catch (InconsistentStateException) when (grainState.State is SessionState)
+        {
+            var stored = new GrainState<T>(grainState.State);
+            await ReadStateAsync(stateName, grainId, stored);
+            if (!IsOlder(stored, grainState))
+            {
+                throw;
+            }
+
+            grainState.ETag = stored.ETag;
+            await AskAsync(change);
         }
     }
 

@@ -107,6 +107,29 @@ public sealed class MetadataTests
     }
 
     [Fact]
+    public async Task Subscription_that_a_failover_takes_from_the_row_of_a_session_ends_with_it()
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        using var http = new HttpClient();
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf") };
+        await using var server = await StartAsync(launch, "data", database);
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(connection);
+        await database.CopyAsync();
+        await client.SubscribeAsync("orders");
+        await database.FailOverAsync();
+
+        await Eventually.HoldsAsync(async () => (await client.TrySubscribeAsync("later")).Response.Error.Length == 0);
+        await client.CloseAsync();
+
+        var page = new Uri(server.Monitoring, "/streaming/channelsz?channel=orders&subs=1");
+        await Eventually.HoldsAsync(async () =>
+            !(await http.GetStringAsync(page, TestContext.Current.CancellationToken)).Contains(client.Id, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Sessions_of_clients_that_are_lost_with_the_leader_of_the_metadata_end()
     {
         Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
