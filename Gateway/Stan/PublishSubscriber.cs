@@ -72,7 +72,7 @@ internal sealed class PublishSubscriber(
         if (sender.IsDeferring || !(isRepeated || IsKnown(publish, publisher)))
         {
             var deferred = new DeferredPublish(
-                message.Payload.ToArray(), message.ReplyTo.ToArray(), RequestSender.Of(publisher).RestrictedUser, publish.Sender);
+                message.Payload.ToArray(), message.ReplyTo.ToArray(), RequestSender.Of(publisher).RestrictedUser, publish.Sender, channels.Time.GetTimestamp());
             if (!service.TryHold(message.Payload.Length) || !sender.TryDefer(deferred, out var mustResolve))
             {
                 Refuse(sender, publish, message.ReplyTo, StanErrors.EnqueueTimedOut);
@@ -160,7 +160,7 @@ internal sealed class PublishSubscriber(
         {
             var withdrawn = service.Withdrawn;
             await service.Serving.WaitAsync(withdrawn);
-            var session = await sessions.WaitForAsync(clientId, connId, withdrawn);
+            var session = await sessions.WaitForAsync(clientId, connId, deferred.Arrived, withdrawn);
             return session?.IsOpenTo(deferred.RestrictedUser) == true ? null : StanErrors.InvalidPublish;
         }
         catch (OperationCanceledException)

@@ -95,10 +95,11 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
 
     /// <summary>
     /// Finds the open session of a request's sender: by connID, or by client id if there is no connID. Waits a while for a session that is not known yet.
+    /// That time counts from <paramref name="arrived"/>, so that requests which wait in line do not add up their times.
     /// </summary>
-    public async Task<GatewaySession?> WaitForAsync(ClientId client, ConnId connId = default, CancellationToken givenUp = default)
+    public async Task<GatewaySession?> WaitForAsync(ClientId client, ConnId connId = default, long? arrived = null, CancellationToken givenUp = default)
     {
-        var start = time.GetTimestamp();
+        var start = arrived ?? time.GetTimestamp();
         while (true)
         {
             var found = connId.IsNone ? await FindAsync(client, givenUp) : await FindAsync(connId, givenUp);

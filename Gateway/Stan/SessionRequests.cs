@@ -23,6 +23,9 @@ internal sealed class SessionRequests(
     /// <summary>The sessions whose grains are being told of a ping. In an outage that takes long, and further pings have nothing to add.</summary>
     private readonly ConcurrentDictionary<ConnId, bool> _telling = new();
 
+    /// <summary>Whether other partitions answer a connect too. A client may drop its inbox at the first answer, which says nothing about its session.</summary>
+    public bool IsPartitioned { get; init; }
+
     public async Task ConnectAsync(StreamingRequest request)
     {
         if (!TryParse(Wire.ConnectRequest.Parser, request.Payload, out var connect) || !request.MayNameInbox(connect.HeartbeatInbox))
@@ -51,7 +54,7 @@ internal sealed class SessionRequests(
             IsRestricted = request.Sender.IsRestricted,
         };
         var hasHeartbeats = replies.Reaches(connect.HeartbeatInbox);
-        if (request.IsAbandoned)
+        if (IsAbandoned(request))
         {
             return;
         }
@@ -75,7 +78,7 @@ internal sealed class SessionRequests(
         }
 
         // Close the session if the client has given up, because it will try again under the same id.
-        if (request.IsAbandoned || (hasHeartbeats && !replies.Reaches(connect.HeartbeatInbox)))
+        if (IsAbandoned(request) || (hasHeartbeats && !replies.Reaches(connect.HeartbeatInbox)))
         {
             await EndAsync(client, opening);
             return;
@@ -85,6 +88,8 @@ internal sealed class SessionRequests(
         request.Connection.OnSessionOpened(client, result.Session);
         request.Answer(Welcome(connect));
     }
+
+    private bool IsAbandoned(StreamingRequest request) => !IsPartitioned && request.IsAbandoned;
 
     /// <summary>Closes a session that its client no longer waits for, if it gets opened at all.</summary>
     private async Task EndAsync(ClientId client, Task<ConnectResult> opening)

@@ -356,7 +356,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     private static SubscriptionResponse RefuseSubscription(string error) => new() { Error = error };
 
     private SessionRequests CreateSessionRequests(StanAccount account) =>
-        new(_subjects, account.Sessions, account.Replies, _grains, _service.Serving, _time, _logger);
+        new(_subjects, account.Sessions, account.Replies, _grains, _service.Serving, _time, _logger) { IsPartitioned = _partition is not null };
 
     private RequestSubscriber Requests(
         StanAccount account, Func<StreamingRequest, Task> handle, Func<string, IMessage>? refusal, bool afterPublishes = false) =>

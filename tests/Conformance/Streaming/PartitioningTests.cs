@@ -41,6 +41,36 @@ public sealed class PartitioningTests(PartitionedServers servers) : IClassFixtur
         await client.CloseAsync();
     }
 
+    /// <summary>A client with an inbox for each request drops it when the faster partition has answered.</summary>
+    [Fact]
+    public async Task C12_Session_opens_although_nobody_waits_for_the_answer()
+    {
+        var client = await StanClient.ConnectAsync(await servers.ConnectAsync(servers[0]));
+        var request = new ConnectRequest { ClientId = UniqueName.Next("client"), HeartbeatInbox = client.HeartbeatInbox };
+
+        client.Nats.Publish(StanClient.Discover, request.ToByteArray(), UniqueName.Next("dropped"));
+
+        foreach (var channel in (string[])["red", "blue"])
+        {
+            await Eventually.HoldsAsync(async () => (await client.TryPublishAsync(
+                $"{channel}.{request.ClientId}", "x"u8, message => (message.ClientId, message.ConnId) = (request.ClientId, ByteString.Empty))).Error == "");
+        }
+    }
+
+    /// <summary>A partition waits a second for a session that it does not know yet.</summary>
+    [Fact]
+    public async Task C12_Publishes_of_an_ended_session_share_one_wait()
+    {
+        var client = await StanClient.ConnectAsync(await servers.ConnectAsync(servers[0]));
+        var ended = ByteString.CopyFromUtf8(UniqueName.Next("ended"));
+
+        var acks = Enumerable.Range(0, 300).Select(_ => client.TryPublishAsync("red.late", "x"u8, message => message.ConnId = ended)).ToList();
+
+        Assert.All(
+            await Task.WhenAll(acks).WaitAsync(Timeouts.Long, TestContext.Current.CancellationToken),
+            static ack => Assert.Equal("stan: invalid publish request", ack.Error));
+    }
+
     [Fact]
     public async Task C12_Channel_outside_every_partition_gives_publishers_no_responders_and_subscribers_no_answer()
     {
