@@ -85,7 +85,7 @@ internal readonly ref struct PubMsg
         && (Delay.IsEmpty || FindTime(DateTimeOffset.UnixEpoch) is not null);
 
     /// <summary>Whether the channel name is valid and the client id is valid UTF-8.</summary>
-    public bool HasValidNames => Channel.Length <= ushort.MaxValue && StanNames.IsChannel(Channel) && Utf8.IsValid(Channel) && Utf8.IsValid(ClientId);
+    public bool HasValidNames => StanNames.IsChannel(Channel) && Utf8.IsValid(Channel) && Utf8.IsValid(ClientId);
 
     /// <summary>A delayed message as the channel gets it: a schedule under a subject of its own, whose copy goes to the channel's subscribers.</summary>
     public HeldRecord ToSchedule(DateTimeOffset now)

@@ -22,7 +22,7 @@ public static class StanNames
 
     /// <summary>A literal subject without empty tokens; a space is allowed, a slash is not.</summary>
     public static bool IsChannel(ReadOnlySpan<byte> name) =>
-        !name.IsEmpty
+        name.Length is > 0 and <= ushort.MaxValue
         && name[0] != (byte)'.'
         && name[^1] != (byte)'.'
         && name.IndexOf(".."u8) < 0

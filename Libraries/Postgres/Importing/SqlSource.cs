@@ -24,6 +24,7 @@ internal static partial class SqlSource
         ["sslkey"] = "SSL Key",
         ["connect_timeout"] = "Timeout",
         ["application_name"] = "Application Name",
+        ["search_path"] = "Search Path",
     };
 
     /// <summary>Settings that nats-streaming-server takes out of the source for its own sockets, in any letter case. Bayou has its own time limits.</summary>

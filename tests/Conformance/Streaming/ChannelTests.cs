@@ -39,6 +39,10 @@ public sealed class ChannelTests(StreamingServer server) : StreamingTests(server
     }
 
     [Fact]
+    public async Task C2_Name_that_is_too_long_for_a_publish_makes_no_channel() =>
+        Assert.Equal("stan: invalid subject", (await (await NewClientAsync()).TrySubscribeAsync(new string('n', 70_000))).Response.Error);
+
+    [Fact]
     public async Task C3_Name_that_differs_only_in_case_is_refused_with_the_exact_text()
     {
         var client = await NewClientAsync();

@@ -25,6 +25,12 @@ public sealed class SqlSourceTests
     }
 
     [Theory]
+    [InlineData("host=db search_path=mine")]
+    [InlineData("postgres://db/old?search_path=mine")]
+    public void SearchPath_IsPassedOn(string source) =>
+        Assert.Equal("mine", new NpgsqlConnectionStringBuilder(SqlSource.ToConnectionString(source)).SearchPath);
+
+    [Theory]
     [InlineData("password='a secret;' dbname=old", "a secret;")]
     [InlineData("password=ab;cd dbname=old", "ab;cd")]
     [InlineData("postgres://stan:a%20b%3Bc@db/old", "a b;c")]
