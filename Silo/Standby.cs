@@ -30,7 +30,7 @@ internal static class Standby
     /// <summary>Pause before the next attempt if the store seemed free but could not be opened.</summary>
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns the store once this server has it, or null if the process was told to stop; and the configuration that reloads have left in force.</summary>
+    /// <summary>Returns the store once this server has it, or null if the process was told to stop; and the configuration that is in force.</summary>
     public static async Task<(ISiloStore? Store, ConfigSource Source)> WaitAsync(
         StoreLocation place, Action<Exception> fail, ServerOptions options, IConfiguration configuration, ConfigSource source)
     {

@@ -91,7 +91,8 @@ public sealed record GatewaySettings
     public static GatewaySettings Of(GatewayOptions options, TimeProvider time, AccountFiles? files = null, GatewaySettings? standby = null) =>
         Make(options, time, files, before: null, standby);
 
-    private static GatewaySettings Make(GatewayOptions options, TimeProvider time, AccountFiles? files, OperatorAccounts? before, GatewaySettings? standby = null)
+    private static GatewaySettings Make(
+        GatewayOptions options, TimeProvider time, AccountFiles? files, OperatorAccounts? before, GatewaySettings? standby = null)
     {
         if (!options.Operator.IsUsed)
         {

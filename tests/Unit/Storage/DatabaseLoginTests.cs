@@ -26,7 +26,7 @@ public sealed class DatabaseLoginTests : IDisposable
     public async Task Standby_GoesOnWatching_AndSaysWhy()
     {
         var lines = new List<string>();
-        await using var watch = new StoreWatch(_options, TimeProvider.System, lines.Add);
+        using var watch = new StoreWatch(_options, TimeProvider.System, lines.Add);
         var asking = watch.IsFreeAsync(Cancellation);
         using var connection = await AgreeToTlsAsync();
 
