@@ -334,15 +334,17 @@ internal sealed class InterestRetention(ChannelStateMachine machine, StreamTail 
         }
 
         var areJobs = stream.Settings.Retention == StreamRetention.WorkQueue && need.Subscription.Consumer is not null;
-        for (var i = 0; i < pending.Ranges.Count && pending.Ranges[i].First <= need.PassedTo; i++)
+        foreach (var range in progress.Acknowledged)
         {
-            foreach (var range in progress.Acknowledged)
+            // Each range is searched for, since a consumer that orders by key can have a million pending ones.
+            var last = Math.Min(range.Last, need.PassedTo);
+            for (var from = range.First; from <= last && pending.FindRangeFrom(from) is { } held && held.First <= last; from = held.Last + 1)
             {
-                var done = new SequenceRange(Math.Max(range.First, pending.Ranges[i].First), Math.Min(range.Last, pending.Ranges[i].Last));
+                var done = held with { Last = Math.Min(held.Last, range.Last) };
                 _acknowledged.Add(done);
                 if (areJobs)
                 {
-                    _doneJobs.Add(done with { Last = Math.Min(done.Last, need.PassedTo) });
+                    _doneJobs.Add(done with { Last = Math.Min(done.Last, last) });
                 }
             }
         }
