@@ -42,6 +42,11 @@ internal sealed partial class ConsumerDelivery
 
     private static ConsumerChange RefuseResend(string reason) => new(ConsumerOutcome.Unavailable, Reason: reason);
 
+    /// <summary>Whether no limit or header can remove a message before its consumer has finished it.</summary>
+    private static bool KeepsMessages(StreamSettings? stream) =>
+        stream is { MaxAge.Ticks: <= 0, AllowsTtl: false, AllowsRollup: false } and ({ DiscardsNew: true } or { MaxMessages: <= 0, MaxBytes: <= 0 })
+            and ({ MaxMessagesPerSubject: <= 0 } or { DiscardsNewPerSubject: true });
+
     private async Task<ConsumerChange> ResendAfterAsync(Task previous, StoredMessage letter, DeadLetterHeaders origin, bool deletesLetter)
     {
         await Task.WhenAny(previous);
@@ -92,6 +97,13 @@ internal sealed partial class ConsumerDelivery
         }
 
         RequireRunning();
+        if (_refusal is not null && KeepsMessages(Channel.Stream))
+        {
+            // Other letters wait for this one's room, and its message may wait for them. The stream keeps that message, so the letter need not.
+            await Channel.SyncAsync();
+            return new ConsumerChange(ConsumerOutcome.Done);
+        }
+
         var resent = new ResentLetter { Sequence = sequence, Stream = Settings.DeadLetters, Letter = letter.Sequence, Timestamp = letter.Timestamp };
         (_resent ??= [])[sequence] = resent;
         var logged = ProposeAsync(resent);

@@ -77,6 +77,31 @@ public sealed class ResendTests
         Assert.Equal(last, created.PendingCount == 0 ? 0 : (await fixture.Inboxes["late"].ReceiveAsync(1))[0].Sequence);
     }
 
+    /// <summary>The message would wait for its key, the key for room for another letter, and that room for the ack of the message.</summary>
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(100, true)]
+    public async Task LetterWhoseRoomIsWaitedFor_IsKeptOnlyIfALimitCouldDropItsMessage(long maxMessages, bool isKept)
+    {
+        await using var fixture = await ConsumerFixture.StartAsync(StreamRetention.WorkQueue, maxMessages: maxMessages);
+        var dead = await fixture.CreateDeadAsync(static dead => dead with { MaxMessages = 1 });
+        var consumer = await fixture.CreateAsync(Lettered with { OrderBy = "subject" });
+        await fixture.PublishAsync("s.a", "s.a");
+        foreach (var sequence in (int[])[1, 2])
+        {
+            await fixture.Inboxes["to"].ReceiveAsync(sequence);
+            await consumer.AcknowledgeAsync([new ConsumerAck((ulong)sequence, AckMeaning.Ended)], isConfirmed: true);
+        }
+
+        await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeadLetters!.Refusal is not null);
+        await fixture.AssertMessagesAsync(2);
+
+        var change = await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false, mayDelete: true);
+
+        Assert.Equal((ConsumerOutcome.Done, isKept), (change.Outcome, change.DeletesLetter));
+        await fixture.AssertMessagesAsync(2, 3);
+    }
+
     [Fact]
     public async Task LetterThatIsLargerThanItsStream_IsRefused()
     {
