@@ -96,7 +96,7 @@ public sealed class ResendTests
         await fixture.UntilAsync(async () => (await consumer.InspectAsync()).DeadLetters!.Refusal is not null);
         await fixture.AssertMessagesAsync(2);
 
-        var change = await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false, mayDelete: true);
+        var change = await fixture.Consumers.SettleLetterAsync("c", MessageLookup.Read(dead, 1)!, isDropped: false, deletesLetter: true);
 
         Assert.Equal((ConsumerOutcome.Done, isKept), (change.Outcome, change.DeletesLetter));
         await fixture.AssertMessagesAsync(2, 3);
