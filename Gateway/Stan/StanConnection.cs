@@ -283,4 +283,5 @@ internal sealed class StanConnection : IProtocolState
 /// <param name="ReplyTo">The subject for its pub ack.</param>
 /// <param name="RestrictedUser">The user that sent it, if it may use only its own sessions; else null.</param>
 /// <param name="Sender">Its <see cref="PubMsg.Sender"/>.</param>
+/// <param name="Arrived">The timestamp at which it was read.</param>
 internal readonly record struct DeferredPublish(byte[] Payload, byte[] ReplyTo, string? RestrictedUser = null, byte[]? Sender = null, long? Arrived = null);

@@ -344,7 +344,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
         {
             // The pause before a line is dialed again allows few rounds in that direction.
             var isOutbound = round % (rounds / 8) == 0;
-            using var line = isOutbound ? await west.AcceptAsync() : await west.DialAsync(PortOf(server));
+            using var line = isOutbound ? await AcceptFreshAsync() : await west.DialAsync(PortOf(server));
             var fitting =
                 Array.FindAll(operations, operation => operation.Contains("MSG", StringComparison.Ordinal) ? !isOutbound : isOutbound || operation[1] != 'S');
             try
@@ -363,9 +363,22 @@ public sealed class ClusterLineTests : IAsyncLifetime
 
         Assert.DoesNotContain(_log.Errors, static error => error.Contains("failed", StringComparison.OrdinalIgnoreCase));
         await Eventually.HoldsAsync(() => Task.FromResult(MeshOf(server).Clusters is [{ InboundCount: 0, IsInReach: false }]));
-        var outbound = await west.AcceptAsync("RS+ $G last\r\n");
+        var outbound = await AcceptFreshAsync("RS+ $G last\r\n");
         await client.RoundTripAsync("PUB last 0\r\n\r\n");
         Assert.Equal("RMSG $G last 0\r\n\r\n", await outbound.RoundTripAsync());
+
+        // The rounds in between can take longer than the server waits for a greeting. The calls that it has given up are still in the backlog.
+        async Task<RawClient> AcceptFreshAsync(string interest = "")
+        {
+            RawClient? line = null;
+            await Eventually.HoldsAsync(async () =>
+            {
+                var accepting = west.AcceptAsync(interest);
+                line = await Record.ExceptionAsync(() => accepting) is IOException or SocketException ? null : await accepting;
+                return line is not null;
+            });
+            return line!;
+        }
 
         string Spoil(string operation) =>
             Regex.Replace(operation, @"[^ \r\n]+", word => random.Next(30) == 0 ? random.GetItems(words, 1)[0] : word.Value, RegexOptions.None,
