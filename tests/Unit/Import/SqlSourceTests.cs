@@ -84,10 +84,10 @@ public sealed class SqlSourceTests
     }
 
     [Theory]
-    [InlineData("host=db search_path=stan")]
-    [InlineData("postgres://stan:word@db/old?search_path=stan")]
+    [InlineData("host=db krbsrvname=stan")]
+    [InlineData("postgres://stan:word@db/old?krbsrvname=stan")]
     public void UnknownSetting_IsNamed(string source) =>
-        Assert.Contains("search_path", Assert.Throws<SourceException>(() => SqlSource.ToConnectionString(source)).Message, StringComparison.Ordinal);
+        Assert.Contains("krbsrvname", Assert.Throws<SourceException>(() => SqlSource.ToConnectionString(source)).Message, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("secret")]

@@ -27,10 +27,15 @@ public sealed class DatabaseLoginTests : IDisposable
     {
         var lines = new List<string>();
         using var watch = new StoreWatch(_options, TimeProvider.System, lines.Add);
-        var asking = watch.IsFreeAsync(Cancellation);
-        using var connection = await AgreeToTlsAsync();
 
-        Assert.False(await asking);
+        // The first failure is not reported.
+        for (var tries = 0; tries < 2; tries++)
+        {
+            var asking = watch.IsFreeAsync(Cancellation);
+            using var connection = await AgreeToTlsAsync();
+            Assert.False(await asking);
+        }
+
         Assert.Contains("The login cannot be prepared", Assert.Single(lines), StringComparison.Ordinal);
     }
 

@@ -48,7 +48,7 @@ public sealed class ForgottenMessageTests
                 break;
             case "earlier release":
                 await RemoveMarkAsync(fixture);
-                await fixture.Consumers.FindAsync("c");
+                (await fixture.Consumers.FindAsync("c"))!.Resume();
                 await fixture.UntilAsync(() => fixture.Channel.QueryAsync(static machine => machine.FindConsumer("c")!.Consumer!.ForgottenTo > 0));
                 break;
         }

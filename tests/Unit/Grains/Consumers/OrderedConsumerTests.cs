@@ -603,7 +603,8 @@ public sealed class OrderedConsumerTests
     [InlineData(true)]
     public async Task MessageThatFailsAgain_KeepsItsEarlierLetter_IfANewOneHasNoRoom(bool keyWaits)
     {
-        await using var fixture = await ConsumerFixture.StartAsync();
+        // Without a limit that could drop the message, its letter would make room for the other one.
+        await using var fixture = await ConsumerFixture.StartAsync(maxMessages: 100);
         var dead = await fixture.CreateDeadAsync(static dead => dead with { MaxMessages = 1 });
         var consumer = await fixture.CreateAsync(Ordered with { DeadLetters = "DEAD", KeyWaits = keyWaits });
         await fixture.PublishAsync("s.a", "s.b");
