@@ -1,3 +1,4 @@
+using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan.Wire;
 using Xunit;
@@ -32,9 +33,11 @@ public sealed class ChannelTests(StreamingServer server) : StreamingTests(server
         var stream = string.Concat(channel.Select(static character => char.IsWhiteSpace(character) ? '_' : character));
         await client.Nats.RequestAsync(client.Subjects.PubPrefix + ".any", Google.Protobuf.MessageExtensions.ToByteArray(client.NewMessage(channel, "x"u8)));
         await client.Nats.AskJetStreamAsync($"CONSUMER.CREATE.{stream}.c", $$$"""{"stream_name":"{{{stream}}}","config":{"durable_name":"c"}}""");
+        var inbox = client.Nats.Subscribe(UniqueName.Inbox());
 
-        var delivery = await client.Nats.RequestAsync($"$JS.API.CONSUMER.MSG.NEXT.{stream}.c", "1"u8);
+        client.Nats.Publish($"$JS.API.CONSUMER.MSG.NEXT.{stream}.c", "1"u8, inbox.Subject);
 
+        var delivery = await inbox.NextAsync();
         Assert.Equal((stream, "x"), (delivery.Subject, delivery.Text));
     }
 
