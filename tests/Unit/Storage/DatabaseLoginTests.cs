@@ -14,8 +14,9 @@ public sealed class DatabaseLoginTests : IDisposable
     public DatabaseLoginTests()
     {
         _database.Start();
-        var (port, missing) = (((IPEndPoint)_database.LocalEndpoint).Port, Path.Combine(AppContext.BaseDirectory, "missing.pfx"));
-        _options = new() { ConnectionString = $"Host=127.0.0.1;Port={port};Username=u;SSL Mode=Require;SSL Certificate={missing}", Server = "a" };
+        var (port, missing) = (((IPEndPoint)_database.LocalEndpoint).Port, Path.Combine(AppContext.BaseDirectory, "missing"));
+        var login = $"Username=u;GSS Encryption Mode=Disable;SSL Mode=Require;SSL Certificate={missing}.crt;SSL Key={missing}.key";
+        _options = new() { ConnectionString = $"Host=127.0.0.1;Port={port};{login}", Server = "a" };
     }
 
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;

@@ -13,7 +13,8 @@ public sealed class SurfaceTests
     [
         // Subscribing and publishing inside the server.
         "IInternalSubscriber", "InterestScope", "InternalPublisher", "InternalPublishers", "InternalSubscription", "PublishOutcome", "PublishedMessage",
-        "DeniedSubjects", "KeptMessage", "RequestRight", "SubjectPredicate", "SubjectRouter", "SubscriberWatches", "Subscription", "TracedStore",
+        "DeniedSubjects", "DomainSubjects", "KeptMessage", "RequestRight", "SubjectPredicate", "SubjectRouter", "SubscriberWatches", "Subscription",
+        "TracedStore",
 
         // The sender of a message.
         "ClientConnection", "ClientDetails", "Connection", "ConnectionKind", "ConnectOptions", "IOpenRequests", "IPublishRights", "IPublisher", "IReadControl",
