@@ -18,6 +18,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
     private const string Desk = "DESK";
     private const string Prefix = "HOST.API";
     private const string Reader = "reader";
+    private const string Echo = "host.echo";
     private const int Entries = 5;
     private const int NameInUse = 10013;
 
@@ -34,6 +35,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
     private JetStreamClient _owner = null!;
     private Destination _stored = null!;
     private Login? _clerk;
+    private Login? _caller;
     private int _deskVisits;
 
     public override double Share => 0.25;
@@ -63,6 +65,8 @@ public sealed class GuestsWorkload(World world) : Workload(world)
             ["deny"] = new JsonArray($"$JS.API.STREAM.MSG.GET.{Guarded}"),
         };
         _clerk = _host.AddUser("clerk", new JsonObject { ["publish"] = rights });
+        sites.Share("service", Echo);
+        _caller = sites.Importer.AddUser("caller", new JsonObject { ["publish"] = new JsonArray(Echo) });
     }
 
     public override async Task SetUpAsync()
@@ -82,7 +86,8 @@ public sealed class GuestsWorkload(World world) : Workload(world)
         await _owner.CreateConsumerAsync(Guarded, new JsonObject { ["durable_name"] = Reader, ["ack_policy"] = "explicit" });
     }
 
-    public override Task RunAsync() => Task.WhenAll(TradeAsync(), VisitAsync(), _clerk is null ? Task.CompletedTask : RespellAsync(_clerk));
+    public override Task RunAsync() => Task.WhenAll(
+        TradeAsync(), VisitAsync(), _clerk is null ? Task.CompletedTask : RespellAsync(_clerk), _caller is null ? Task.CompletedTask : ReflectAsync(_caller));
 
     public override async Task SettleAsync()
     {
@@ -323,6 +328,21 @@ public sealed class GuestsWorkload(World world) : Workload(world)
             if (answer.Payload.Length > 0)
             {
                 Ledger.Report("ack: reaches a consumer without the right", $"the clerk gets {answer.Subject}", Ledger.Find(answer.Payload));
+            }
+        }
+    }
+
+    /// <summary>A user who may only call a service of the other account aims its answer at what it may not ask or publish itself.</summary>
+    private async Task ReflectAsync(Login login)
+    {
+        var (caller, echo) = (Connect(_site, login, "caller"), Connect(_site, _host.Owner, "echo"));
+        using var subscription = echo.Subscribe(Echo, request => echo.Publish(request.ReplyTo!, request.Payload, replyTo: echo.NewInbox()));
+        while (await PauseAsync(10))
+        {
+            var aim = Random.Pick($"$JS.API.STREAM.PURGE.{Guarded}", $"{Guarded}.entry");
+            if (Step($"a caller aims the answer of a service at {aim}"))
+            {
+                caller.Publish(Echo, [], replyTo: aim);
             }
         }
     }

@@ -84,12 +84,7 @@ public sealed class SharingWorkload(World world) : Workload(world)
 
     public override async Task SettleAsync()
     {
-        foreach (var site in _sites.All)
-        {
-            await new SiteOperator(this, site).ReloadEachAsync();
-        }
-
-        await World.WaitAsync(3);
+        await ReloadAsync();
         _isSettled = true;
         foreach (var (member, topic) in _members.SelectMany(static member => Topics.Select(topic => (member, topic))))
         {
@@ -103,6 +98,41 @@ public sealed class SharingWorkload(World world) : Workload(world)
         }
 
         await auditor.ReadIntoAsync(Stream, _stored);
+        await RevokeAsync(_imports.Single(static import => import.Kind == "service"));
+    }
+
+    private async Task ReloadAsync()
+    {
+        foreach (var site in _sites.All)
+        {
+            await new SiteOperator(this, site).ReloadEachAsync();
+        }
+
+        await World.WaitAsync(3);
+    }
+
+    /// <summary>Takes the import of a service away while a request is open, and answers that request then.</summary>
+    private async Task RevokeAsync(Import import)
+    {
+        var (asker, service) = (_members.Find(one => one.Login.Account == _sites.Importer)!, _members.Find(one => one.Login.Account == _sites.Exporter)!);
+        var (subject, inbox, open) = ($"share.{import.Topic}.open", asker.Client.NewInbox(), (string?)null);
+        using var requests = service.Client.Subscribe(subject, request => open = request.ReplyTo);
+        using var answers = asker.Client.Subscribe(inbox, _ => Ledger.Report("import: passes an answer after it was removed", $"{subject} {_sites}"));
+        if (!import.IsOn || !await World.EventuallyAsync(async () =>
+        {
+            Publish(asker, subject, inbox);
+            await World.WaitAsync(0.5);
+            return open is not null;
+        }))
+        {
+            return;
+        }
+
+        _sites.RemoveImport(import.Kind, import.Subject);
+        await ReloadAsync();
+        Ledger.Count("imports: answers after the removal");
+        service.Client.Publish(open!, "late"u8);
+        await World.WaitAsync(1);
     }
 
     private void Listen(Member member, string pattern, string? queue)
@@ -159,7 +189,7 @@ public sealed class SharingWorkload(World world) : Workload(world)
     }
 
     /// <summary>Publishes a message, and returns the subscriptions that have the right to it.</summary>
-    private (Message Message, List<Destination> Hearers) Publish(Member member, string subject)
+    private (Message Message, List<Destination> Hearers) Publish(Member member, string subject, string? replyTo = null)
     {
         var message = Ledger.Issue(member.Client.Name, member.Login.Account, subject, Random.Size(1, 500));
         List<(Account Account, string Subject)> places = member.Publish.Permit(subject) ? [(member.Login.Account, subject)] : [];
@@ -178,7 +208,7 @@ public sealed class SharingWorkload(World world) : Workload(world)
             _ways.IfQuiet(message, () => OweToStream(member, message));
         }
 
-        member.Client.Publish(subject, message.Payload);
+        member.Client.Publish(subject, message.Payload, replyTo: replyTo);
         return (message, hearers);
     }
 
