@@ -43,7 +43,8 @@ internal sealed class ServiceMeasurement
     public static ServiceMeasurement? Begin(
         in PublishedMessage message, ExportOptions export, Account exporter, bool isShared, AccountTable accounts, MessageDispatcher dispatcher)
     {
-        if (export.Latency is not { } latency)
+        // What the server sends without a reply subject may be such a result, and measuring that would never end.
+        if (export.Latency is not { } latency || (message.Publisher is null && message.ReplyTo.IsEmpty))
         {
             return null;
         }

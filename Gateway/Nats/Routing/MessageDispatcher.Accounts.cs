@@ -14,6 +14,12 @@ internal sealed partial class MessageDispatcher
     /// <summary>Most accounts and mappings that a message may pass through, so that a long chain of imports does not overflow the stack.</summary>
     private const int MaxDepth = 32;
 
+    /// <summary>Up to this depth a message may spread freely, as to the streams of thousands of importers.</summary>
+    private const int FreeDepth = 4;
+
+    /// <summary>Most forwards beyond that for each way out of the first account. Imports that branch would double the work with every account.</summary>
+    private const int MaxDeepForwards = 1024;
+
     private Dictionary<SubjectTree, MatchCache>? _otherCaches;
 
     /// <summary>Dispatcher for messages forwarded to other accounts.</summary>
@@ -29,6 +35,9 @@ internal sealed partial class MessageDispatcher
     private ExportOptions? _export;
 
     private int _depth;
+
+    /// <summary>The forwards beyond <see cref="FreeDepth"/> of the current message. Only the first dispatcher counts them.</summary>
+    private int _deepForwards;
 
     /// <summary>The name of the account in which messages are dispatched.</summary>
     public ReadOnlySpan<byte> Account => _account;
@@ -141,10 +150,17 @@ internal sealed partial class MessageDispatcher
     private PublishOutcome Continue(in PublishedMessage message, MessageTrace? trace) =>
         trace is null ? Dispatch(message) : DispatchTraced(message, trace, default(LocalSource));
 
-    /// <summary>Gets a nested dispatcher, whose flushes this dispatcher performs; null at the maximum depth.</summary>
+    /// <summary>Gets a nested dispatcher, whose flushes this dispatcher performs; null if the message has gone too far.</summary>
     private MessageDispatcher? Next(ref MessageDispatcher? next, SubjectRouter account, bool isOfClient)
     {
-        if (_depth == MaxDepth)
+        var first = this;
+        while (first._outer is { } outer)
+        {
+            first = outer;
+        }
+
+        first._deepForwards = _depth == 0 ? 0 : first._deepForwards + (_depth < FreeDepth ? 0 : 1);
+        if (_depth == MaxDepth || (_depth >= FreeDepth && first._deepForwards > MaxDeepForwards))
         {
             return null;
         }

@@ -268,6 +268,49 @@ public sealed class AccountTests : IDisposable
         };
     }
 
+    [Fact]
+    public void ReportOfALatency_ThatReachesAMeasuredService_IsNotMeasured()
+    {
+        _accounts.Apply(new GatewayOptions { Accounts = [Reporting("EAST", "WEST"), Reporting("WEST", "EAST")] });
+        _east.Subscribe("EAST.>");
+        _west.Subscribe("WEST.>");
+
+        Publish(_west, "EAST.price");
+
+        Assert.Equal((1, 1), (_east.Transport.Written.Split("MSG EAST.").Length - 1, _west.Transport.Written.Split("MSG WEST.times").Length - 1));
+
+        static AccountOptions Reporting(string name, string other) => new()
+        {
+            Name = name,
+            Exports = [new() { Subject = $"{name}.>", IsService = true, Latency = new($"{other}.times") }],
+            Imports = [new() { Account = other, Subject = $"{other}.>", IsService = true }],
+        };
+    }
+
+    /// <summary>Each account passes a request on twice, so the last of 16 would get it 32,768 times.</summary>
+    [Fact]
+    public void RequestThatImportsMultiply_IsForwardedALimitedNumberOfTimes()
+    {
+        string[] names = ["WEST", .. Enumerable.Range(0, 14).Select(static number => $"A{number}"), "EAST"];
+        _accounts.Apply(new GatewayOptions
+        {
+            Accounts =
+            [
+                .. names.Select((name, place) => new AccountOptions
+                {
+                    Name = name,
+                    Exports = [new() { Subject = "s.*", IsService = true }],
+                    Imports = name == "EAST" ? [] : [Import(names[place + 1], "s.*"), Import(names[place + 1], "s.x")],
+                }),
+            ],
+        });
+        _east.Subscribe("s.x");
+
+        Assert.InRange(Publish(_west, "s.x"), 1, 2048);
+
+        static ImportOptions Import(string account, string subject) => new() { Account = account, Subject = subject, IsService = true };
+    }
+
     /// <summary>A consumer, a republish or a will of the importer can send it. Without the header it would pass for a request of the exporter.</summary>
     [Theory]
     [InlineData("")]
