@@ -51,7 +51,10 @@ public static class HeaderBlock
     /// <summary>A text that cannot end its line. Every name, subject or reason that a user has chosen passes through this, or through <c>Line</c>.</summary>
     public static string Value(string text) => text.Replace('\r', ' ').Replace('\n', ' ');
 
-    /// <summary>The first value of a header that is not empty, or an empty span. Names are case-sensitive, as in nats-server.</summary>
+    /// <summary>
+    /// The first value of a header that is not empty, or an empty span. Names are case-sensitive, as in nats-server. A lone CR or LF before a value counts as
+    /// the blank that <c>Rewrite</c> makes of it, or the next server would find another value than the one that was checked.
+    /// </summary>
     public static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> headers, ReadOnlySpan<byte> name)
     {
         headers = LinesOf(headers);
@@ -59,7 +62,7 @@ public static class HeaderBlock
         {
             var beginsLine = headers[..start].EndsWith(LineEnd);
             headers = headers[(start + name.Length)..];
-            if (beginsLine && headers is [(byte)':', .. var rest] && rest[..rest.IndexOf(LineEnd)].TrimStart((byte)' ') is { IsEmpty: false } value)
+            if (beginsLine && headers is [(byte)':', .. var rest] && rest[..rest.IndexOf(LineEnd)].TrimStart(" \r\n"u8) is { IsEmpty: false } value)
             {
                 return value;
             }
