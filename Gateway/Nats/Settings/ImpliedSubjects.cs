@@ -1,3 +1,5 @@
+using Bayou.Grains.Interfaces.Streams;
+
 namespace Bayou.Gateway.Settings;
 
 /// <summary>Extends permissions to the subjects that the server chooses for what they name.</summary>
@@ -8,9 +10,14 @@ internal static class ImpliedSubjects
 
     public static IReadOnlyList<string> AddToAllowed(IReadOnlyList<string> entries) => Join(entries, entries.SelectMany(LongAckSubjects.TranslatePattern));
 
-    /// <summary>A certificate has the payload of its birth, so who may not have or send the one may not have or send the other.</summary>
-    public static IReadOnlyList<string> AddToDenied(IReadOnlyList<string> entries) =>
-        Join(entries, entries.SelectMany(LongAckSubjects.TranslatePattern).Concat(entries.SelectMany(BirthCertificates.TranslateEntry)));
+    /// <summary>
+    /// A certificate has the payload of its birth, and the stream of retained values takes one under a prefix. Who may not have or send the one may not have
+    /// or send the other.
+    /// </summary>
+    public static IReadOnlyList<string> AddToDenied(IReadOnlyList<string> entries) => Join(
+        entries,
+        entries.SelectMany(LongAckSubjects.TranslatePattern).Concat(entries.SelectMany(BirthCertificates.TranslateEntry))
+            .Concat(entries.Where(static entry => entry is not ['$' or '>', ..]).Select(static entry => ServerStreams.MqttRetainedPrefix + entry)));
 
     private static string[] Join(IReadOnlyList<string> entries, IEnumerable<string> implied) =>
         [.. entries, .. implied.Except(entries, StringComparer.Ordinal)];

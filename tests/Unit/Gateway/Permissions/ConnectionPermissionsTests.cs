@@ -230,5 +230,12 @@ public sealed class ConnectionPermissionsTests
         Assert.Equal((isAllowed, isAllowed), (permissions.AllowPublish(subject), permissions.Grants(subject)));
     }
 
+    [Fact]
+    public void SubjectThatIsDenied_GetsNoRetainedValueByWayOfItsStream()
+    {
+        var permissions = Permissions(new UserPermissions { Publish = new SubjectPermissions { Deny = ["secret.>"] } });
+        Assert.Equal((false, true), (permissions.AllowPublish("$MQTT.rmsgs.secret.x"u8), permissions.AllowPublish("$MQTT.rmsgs.open.x"u8)));
+    }
+
     private ConnectionPermissions Permissions(UserPermissions permissions) => new(new UserRules(permissions), _time);
 }
