@@ -44,6 +44,8 @@ public class ClientParserBenchmarks
 
         public readonly bool IsConnectRequired => false;
 
+        public readonly bool TryAdmitGuest() => false;
+
         public ProtocolError OnPublish(in PublishCommand command)
         {
             PayloadBytes += command.Payload.Length;

@@ -53,6 +53,23 @@ public sealed class AccountTests
     [Theory]
     [InlineData(ServerKind.Oracle)]
     [InlineData(ServerKind.Gateway)]
+    public async Task ClientThatSendsNoConnect_IsTheUserForGuests(ServerKind kind)
+    {
+        await using var server = await TestServer.StartAsync(
+            kind, new GatewayOptions { Accounts = [new AccountOptions { Name = "EAST" }], Users = [Ann, Eve], NoAuthUser = "eve" });
+        using var ann = await LogInAsync(server, "ann");
+        await ann.RoundTripAsync("SUB > 1\r\n");
+        using var guest = await server.ConnectAsync();
+
+        var answer = await guest.RoundTripAsync("PUB a 1\r\nx\r\nPUB e.a 1\r\n1\r\n");
+
+        Assert.Contains("Permissions Violation for Publish to \"a\"", answer, StringComparison.Ordinal);
+        Assert.Equal("MSG e.a 1 1\r\n1\r\n", await ann.RoundTripAsync());
+    }
+
+    [Theory]
+    [InlineData(ServerKind.Oracle)]
+    [InlineData(ServerKind.Gateway)]
     public async Task Limits_AreThoseOfTheAccount(ServerKind kind)
     {
         var limits = new AccountLimits { MaxConnections = 1, MaxSubscriptions = 1, MaxPayloadBytes = 5 };

@@ -13,6 +13,12 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
 
     public bool IsConnectRequired => !session.IsAuthenticated;
 
+    public bool TryAdmitGuest()
+    {
+        session.Reader.NoteChange();
+        return session.TakesGuests && session.Authenticate(Connection.Options, out _) == ProtocolError.None && session.IsAuthenticated;
+    }
+
     public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
     {
         // Only the tracing handler looks at control lines.

@@ -44,6 +44,9 @@ internal sealed partial class ClientSession : IDisposable
 
     public bool IsAuthenticated => _login.IsAccepted;
 
+    /// <inheritdoc cref="Authenticator.TakesGuests"/>
+    public bool TakesGuests => _login.TakesGuests;
+
     /// <inheritdoc cref="ConnectionLogin.IsRefused"/>
     public bool IsRefused => _login.IsRefused;
 

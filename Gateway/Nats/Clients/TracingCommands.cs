@@ -10,6 +10,8 @@ internal struct TracingCommands(ClientCommands commands, ProtocolTrace trace) : 
 
     public readonly bool IsConnectRequired => commands.IsConnectRequired;
 
+    public readonly bool TryAdmitGuest() => commands.TryAdmitGuest();
+
     /// <summary>Logs the line only once, although an operation is offered repeatedly while its payload or verdict is pending.</summary>
     public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments)
     {

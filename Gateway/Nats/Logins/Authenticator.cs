@@ -61,6 +61,9 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
     /// <summary>Whether clients are told to give credentials. They are not if a client without credentials is admitted anyway.</summary>
     public bool IsAskedFor => IsRequired && !options.IsOpen && !(options.NoAuthUser is { } guest && _users.ContainsKey(guest));
 
+    /// <summary>Whether a client without credentials may get in, and no callout has to be asked first.</summary>
+    public bool TakesGuests => !IsAskedFor && _callouts is null;
+
     /// <summary>Whether clients need a nonce to sign.</summary>
     public bool TakesSignatures { get; } = options.Operator.IsUsed || options.Users.Any(static user => user.IsKey);
 

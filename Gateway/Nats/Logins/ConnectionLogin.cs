@@ -41,6 +41,9 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     /// <summary>Authenticator of the current users.</summary>
     private Authenticator Users => services.Settings.Now.Authenticators.For(connection.Options);
 
+    /// <inheritdoc cref="Authenticator.TakesGuests"/>
+    public bool TakesGuests => Users.TakesGuests;
+
     /// <summary>Held while the client's permissions change, and by callers that check a permission and act on the result.</summary>
     public Lock Gate { get; } = new();
 

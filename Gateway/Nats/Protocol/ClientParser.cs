@@ -90,7 +90,7 @@ public readonly struct ClientParser<THandler>(int maxControlLineBytes, int maxPa
     {
         var first = (byte)(input[0] | 0x20);
         length = 0;
-        if (first != (byte)'c' && handler.IsConnectRequired)
+        if (first != (byte)'c' && handler.IsConnectRequired && !handler.TryAdmitGuest())
         {
             error = ProtocolError.AuthorizationViolation;
             return ParseStatus.ProtocolError;
@@ -267,6 +267,9 @@ public interface IClientCommandHandler
 {
     /// <summary>Whether only CONNECT is allowed, because the client has not logged in.</summary>
     bool IsConnectRequired { get; }
+
+    /// <summary>Logs in a client that begins with another operation, as a person at a terminal does; false if that takes credentials.</summary>
+    bool TryAdmitGuest();
 
     /// <summary>
     /// Called with the line of each operation except PING, PONG and +OK, before the line is examined and the operation carried out. Called repeatedly

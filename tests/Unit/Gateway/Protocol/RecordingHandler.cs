@@ -10,6 +10,8 @@ internal readonly struct RecordingHandler(List<string> calls, bool isConnectRequ
 {
     public bool IsConnectRequired => isConnectRequired;
 
+    public bool TryAdmitGuest() => false;
+
     public void OnControlLine(ReadOnlySpan<byte> verb, ReadOnlySpan<byte> arguments) => lines?.Add($"{Text(verb)} [{Text(arguments)}]");
 
     public ProtocolError OnConnect(ReadOnlySpan<byte> json) => Record($"CONNECT {Text(json)}");
