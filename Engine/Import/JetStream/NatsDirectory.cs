@@ -31,6 +31,9 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
     /// <summary>The accounts with a slash in their names. Each part is a folder, so no listing tells them from a copy that an operator has left.</summary>
     public IReadOnlyList<string> NestedAccounts { get; init; } = [];
 
+    /// <summary>The system account that the configuration names; null if it names none.</summary>
+    public string? SystemAccount { get; init; }
+
     /// <summary>Whether the server was part of a cluster. Its folders then do not say which streams exist, and may lag behind.</summary>
     public bool IsOfCluster => Groups is not null;
 
@@ -39,8 +42,8 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
         Accounts.SelectMany(account => StreamsOf(account).Folders.Where(static name => !name.StartsWith('.')).Select(name => (account, name)));
 
     /// <summary>The folder of the Raft groups; null for a server alone.</summary>
-    internal NatsFolder? Groups =>
-        field ??= Accounts.Select(account => FolderOf(account).Open("_js_")).FirstOrDefault(static groups => groups.Has(MetaGroup));
+    /// <exception cref="SourceException">There are several, and it is not known which one nats-server has used last.</exception>
+    internal NatsFolder? Groups => field ??= FindGroups();
 
     private IEnumerable<string> Accounts => _root.Folders.Concat(NestedAccounts);
 
@@ -123,6 +126,23 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
     }
 
     internal StoreKeys KeysOf(string owner) => new(secrets, owner);
+
+    /// <summary>nats-server begins a new log when its system account changes, and leaves the former one behind.</summary>
+    private NatsFolder? FindGroups()
+    {
+        var owners = Accounts.Where(account => GroupsOf(account).Has(MetaGroup)).ToList();
+        return owners switch
+        {
+            [] => null,
+            [var only] => GroupsOf(only),
+            _ when SystemAccount is { } named && owners.Contains(named) => GroupsOf(named),
+            _ => throw new SourceException(
+                $"{Name} has the metadata of a cluster under several accounts: {string.Join(", ", owners)}. Name the present one in system_account, or move "
+                    + "the folder _js_ of the others out of the way."),
+        };
+
+        NatsFolder GroupsOf(string account) => FolderOf(account).Open("_js_");
+    }
 
     private ConsumerFile? ReadProgress(NatsFolder folder, FileKey? key)
     {

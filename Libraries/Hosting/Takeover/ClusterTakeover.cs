@@ -41,9 +41,7 @@ internal sealed class ClusterTakeover
     /// <exception cref="SourceException">The others could not tell which server this one is.</exception>
     public static ClusterTakeover? Of(ServerOptions options, LocalFiles files)
     {
-        if (options.Peers is not { ByRoutes: true }
-            || new NatsDirectory(files, StoreTakeover.SecretsOf(options), static _ => { }) { NestedAccounts = files.NestedAccounts }
-                is not { IsOfCluster: true } directory)
+        if (options.Peers is not { ByRoutes: true } || StoreTakeover.Open(files, options, static _ => { }) is not { IsOfCluster: true } directory)
         {
             return null;
         }

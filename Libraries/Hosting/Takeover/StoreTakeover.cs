@@ -1,5 +1,6 @@
 using System.Globalization;
 using Bayou.Gateway.JetStream.Snapshots;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Importing;
 using Bayou.Grains.Shared.Transforms;
 using Bayou.Hosting.Configuration;
@@ -41,6 +42,14 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     /// <summary>Finds the data of nats-server in a directory, with that of the server's accounts; null if there is none.</summary>
     /// <exception cref="UnauthorizedAccessException">There is a folder that this user cannot read.</exception>
     public static LocalFiles? FindFiles(string directory, ServerOptions server) => LocalFiles.Find(directory, NestedAccountsOf(server));
+
+    /// <summary>Opens the files of a nats-server by a configuration. Its default system account says nothing, since that may be a former one.</summary>
+    public static NatsDirectory Open(IStoreFiles files, ServerOptions server, Action<Damage> report, string? id = null) => new(files, SecretsOf(server), report)
+    {
+        Id = id,
+        NestedAccounts = NestedAccountsOf(server),
+        SystemAccount = server.Gateway.SystemAccount is not AccountNames.System and var named ? named : null,
+    };
 
     /// <summary>Takes over the files of a server alone into the server's directory.</summary>
     /// <inheritdoc cref="RunAsync" path="/exception"/>
@@ -194,8 +203,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     private TakeoverPlan MakePlan(IReadOnlyList<IStoreFiles> servers, TakeoverOccasion occasion, CancellationToken cancellation)
     {
         log.Tell($"Reading the streams of nats-server in {string.Join(", ", servers.Select(static files => files.Name))}");
-        var directories = servers.Select(
-            files => new NatsDirectory(files, SecretsOf(options), Report) { Id = IdOf(files, occasion), NestedAccounts = NestedAccountsOf(options) });
+        var directories = servers.Select(files => Open(files, options, Report, IdOf(files, occasion)));
         var streams = Read([.. directories], occasion);
         var lenders = servers.Where(static files => files is not LocalFiles).Select(static files => files.Name).ToList();
         var isEncrypting = options.Streaming.EncryptionKey.Length > 0;

@@ -1,6 +1,7 @@
 using Bayou.Gateway.JetStream.Snapshots;
 using Bayou.Import;
 using Bayou.Import.Blocks;
+using Bayou.Import.JetStream;
 using CsCheck;
 using Xunit;
 using static Bayou.Unit.Import.NatsFiles;
@@ -11,6 +12,16 @@ public sealed class NatsDirectoryTests
 {
     private const ulong Tombstone = 1UL << 62;
     private const string Doubt = "; if they were purged or deleted in the minutes before a kill of nats-server, it is safe to skip it";
+
+    [Fact]
+    public void MetadataOfAFormerSystemAccount_AreNeverRead()
+    {
+        var files = new NatsFiles();
+        files.Files["$SYS/_js_/_meta_/peers.idx"] = files.Files["SYS/_js_/_meta_/peers.idx"] = [];
+
+        Assert.DoesNotContain("$SYS", new NatsDirectory(files, [], files.Damage.Add) { SystemAccount = "SYS" }.Groups!.Path, StringComparison.Ordinal);
+        Assert.Contains("$SYS, SYS", Assert.Throws<SourceException>(() => files.Open().IsOfCluster).Message, StringComparison.Ordinal);
+    }
 
     [Fact]
     public void WithoutIndex_TombstonesAndLimitsDecide()
