@@ -33,6 +33,13 @@ internal static class TakeoverChoice
             return null;
         }
 
+        if (isNew && !namesDirectory && Path.GetFullPath(Path.Combine(source, "jetstream")) is var inner && IsElsewhere(inner))
+        {
+            throw new IOException(
+                $"{inner} is a volume of its own, or leads elsewhere, and a new store would lie beside it, where it may not last. To keep it on that volume, "
+                    + $"set -dir {Path.Combine(inner, "bayou")}. To keep it beside, set -dir {Path.GetFullPath(source)}.");
+        }
+
         if (isNew && options.Peers is null or { ByRoutes: true })
         {
             return StoreTakeover.FindFiles(source, options);
@@ -64,6 +71,10 @@ internal static class TakeoverChoice
 
         return null;
     }
+
+    /// <summary>nats-server writes only into this folder, so a container may have its volume there, and nothing that lasts around it.</summary>
+    private static bool IsElsewhere(string folder) => Directory.Exists(folder) && RunningNatsServer.RealPathOf(folder) is var real
+        && (Path.GetDirectoryName(real) != RunningNatsServer.RealPathOf(Path.GetDirectoryName(folder)!) || Environment.GetLogicalDrives().Contains(real));
 
     /// <summary>
     /// Every nats-server of the machine that has no <c>store_dir</c> uses that directory, and any user can write there. So its streams are not taken over

@@ -212,6 +212,19 @@ public sealed class StoreChoiceTests : IDisposable
     }
 
     [Fact]
+    public void NewStore_IsNotMadeBesideTheVolumeOfNatsServer_UnlessItsDirectoryIsNamed()
+    {
+        var inner = Path.Combine(Directory.CreateDirectory(Named).FullName, "jetstream");
+        Directory.CreateSymbolicLink(inner, Directory.CreateDirectory(_directory.File("volume")).FullName);
+
+        var refusal = Assert.Throws<IOException>(() => StoreChoice.Rehearse(LoadArguments("-js", "-sd", Named)));
+
+        Assert.Contains("is a volume of its own", refusal.Message, StringComparison.Ordinal);
+        Assert.Empty(StoreChoice.Rehearse(LoadArguments("-js", "-sd", Named, "-dir", Path.Combine(inner, "bayou"))));
+        Assert.Empty(StoreChoice.Rehearse(LoadArguments("-js", "-sd", Named, "-dir", Named)));
+    }
+
+    [Fact]
     public void Reload_StaysInTheChosenDirectory()
     {
         var chosen = Settle(Held.Nothing, Held.Data).Options!;
