@@ -25,6 +25,13 @@ internal static class FinishCheck
             yield return $"{problem}: nobody can say whether everything is here, and where durables are.";
         }
 
+        // The pages of a standby, or of another partition, answer as if all were well.
+        if (source.Problem is null && copies.Select(static copy => copy.Name).Where(name => source.Find(name) is null).ToList() is { Count: > 0 } unlisted)
+        {
+            yield return $"The monitoring of the other server does not list {Name(unlisted)}: nobody can say whether everything is here, and where durables "
+                + "are. It must be that of the active server.";
+        }
+
         if (missing.Count > 0)
         {
             yield return $"Channels of the other server are not copied: {Name(missing)}. The log says why, if it is not for a moment only.";

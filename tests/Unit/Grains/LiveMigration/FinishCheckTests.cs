@@ -82,6 +82,9 @@ public sealed class FinishCheckTests
         Assert.Contains("still has members", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void CopyThatTheOtherServerDoesNotList_IsAnObstacle() => Assert.Contains("does not list a", Find(new SourceState()), StringComparison.Ordinal);
+
     private static string Find(SourceState source, ulong last = 7, params string[] missing) =>
         string.Join(' ', FinishCheck.FindObstacles([new ChannelStats("a", 1, 1, 1, last, 0, [])], missing, source, new StreamingOptions()));
 }
