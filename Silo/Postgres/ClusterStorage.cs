@@ -34,7 +34,7 @@ internal sealed class ClusterStorage(IGrainStorage database, string clusterId, R
     public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) =>
         ChangeAsync(stateName, grainId, grainState, () => database.ClearStateAsync(stateName, Own(grainId), grainState));
 
-    /// <summary>A row that was deleted and made again counts its versions anew, but has a later epoch.</summary>
+    /// <summary>A row that was deleted and made again counts its versions from the start, but has a later epoch.</summary>
     private static bool IsOlder<T>(GrainState<T> stored, IGrainState<T> own) =>
         stored is { RecordExists: true, State: SessionState before } && own.State is SessionState now
         && long.TryParse(stored.ETag, CultureInfo.InvariantCulture, out var storedVersion)

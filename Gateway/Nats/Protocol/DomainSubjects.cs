@@ -12,7 +12,7 @@ public static class DomainSubjects
     /// <summary>The API of a domain, as clients and streams name it.</summary>
     public static string ApiOf(string domain) => $"$JS.{domain}.API";
 
-    /// <summary>What stands before a request or the subject of a bucket in its second name.</summary>
+    /// <summary>The beginning of the second name of a request, or of the subject of a bucket.</summary>
     public static string PrefixOf(string domain) => ApiOf(domain) + ".";
 
     /// <summary>Whether one of <see cref="Buckets"/> covers a subject.</summary>

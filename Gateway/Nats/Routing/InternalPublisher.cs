@@ -119,7 +119,7 @@ public sealed class InternalPublisher
 
     /// <summary>
     /// No parser has seen these subjects, and parts of them come from users. Another server would obey what follows a line end, in any account. So such a
-    /// message reaches nobody.
+    /// message is dropped.
     /// </summary>
     private static bool FitsLine(in PublishedMessage message) =>
         !NewRecord.BreaksLine(message.Subject) && !NewRecord.BreaksLine(message.ReplyTo) && !NewRecord.BreaksLine(message.StoredSubject);

@@ -9,6 +9,6 @@ namespace Bayou.Hosting.Reloading;
 /// <param name="Load">Loads the configuration again, with the same command line.</param>
 internal sealed record ConfigSource(ServerOptions Options, FileBudget Files, Func<LoadResult> Load)
 {
-    /// <summary>What the process has served with as a standby; null if it has not stood by.</summary>
+    /// <summary>The last settings of this process as a standby; null if it has not stood by.</summary>
     public GatewaySettings? Standby { get; init; }
 }

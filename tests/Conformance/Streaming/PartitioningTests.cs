@@ -43,7 +43,7 @@ public sealed class PartitioningTests(PartitionedServers servers) : IClassFixtur
 
     /// <summary>A client with an inbox for each request drops it when the faster partition has answered.</summary>
     [Fact]
-    public async Task C12_Session_opens_although_nobody_waits_for_the_answer()
+    public async Task C12_Session_opens_although_the_inbox_for_its_answer_is_gone()
     {
         var client = await StanClient.ConnectAsync(await servers.ConnectAsync(servers[0]));
         var request = new ConnectRequest { ClientId = UniqueName.Next("client"), HeartbeatInbox = client.HeartbeatInbox };

@@ -142,7 +142,7 @@ public sealed class AccountTests : IDisposable
     [InlineData("a 0\r\n\r\nRMSG WEST b", "", "")]
     [InlineData("a", "b c", "")]
     [InlineData("a", "", "b\tc")]
-    public void MessageOfTheServer_WhoseSubjectsWouldBreakTheLine_ReachesNobody(string subject, string replyTo, string stored)
+    public void MessageOfTheServer_WhoseSubjectsWouldBreakTheLine_IsDropped(string subject, string replyTo, string stored)
     {
         _east.Subscribe(">");
         var publisher = _east.Connection.Account.Router.CreatePublisher();
@@ -275,7 +275,8 @@ public sealed class AccountTests : IDisposable
         _east.Subscribe("EAST.>");
         _west.Subscribe("WEST.>");
 
-        Publish(_west, "EAST.price");
+        _west.Connection.Dispatcher.Dispatch(Message("EAST.price") with { Publisher = _west.Connection });
+        _west.Connection.Dispatcher.Flush();
 
         Assert.Equal((1, 1), (_east.Transport.Written.Split("MSG EAST.").Length - 1, _west.Transport.Written.Split("MSG WEST.times").Length - 1));
 
