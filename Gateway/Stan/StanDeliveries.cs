@@ -11,7 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Stan;
 
 /// <summary>Delivers messages to the inboxes of NATS Streaming's clients in one account.</summary>
-internal sealed class StanDeliveries(InternalPublishers replies, StreamingTraffic traffic, TimeProvider time, ILogger logger, StoredPayloads payloads)
+internal sealed class StanDeliveries(
+    StanSubjects subjects, InternalPublishers replies, StreamingTraffic traffic, TimeProvider time, ILogger logger, StoredPayloads payloads)
 {
     /// <summary>A subscription sends more once its connection has fewer bytes than this waiting to be written.</summary>
     private const long RoomBytes = 4 << 20;
@@ -21,6 +22,7 @@ internal sealed class StanDeliveries(InternalPublishers replies, StreamingTraffi
     /// <summary>How long a subscription waits for room on its connection; after that the connection's own limits apply.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(10);
 
+    private readonly byte[] _subscribe = Encoding.UTF8.GetBytes(subjects.Subscribe);
     private readonly InternalPublishers _replies = replies;
     private readonly StreamingTraffic _traffic = traffic;
     private readonly ILogger _logger = logger;
@@ -60,7 +62,8 @@ internal sealed class StanDeliveries(InternalPublishers replies, StreamingTraffi
 
     private sealed class Writer(StanDeliveries deliveries, ChannelName channel, string inbox) : IDeliveryWriter
     {
-        private readonly byte[] _channel = Encoding.UTF8.GetBytes(ChannelKey.Parse(channel.Value).Name);
+        /// <summary>The subject by which permissions allow or deny a subscription to the channel. It ends in the channel's name.</summary>
+        private readonly byte[] _right = [.. deliveries._subscribe, (byte)'.', .. Encoding.UTF8.GetBytes(ChannelKey.Parse(channel.Value).Name)];
         private readonly byte[] _inbox = Encoding.UTF8.GetBytes(inbox);
         private InternalPublisher? _publisher;
         private byte[] _message = [];
@@ -68,17 +71,20 @@ internal sealed class StanDeliveries(InternalPublishers replies, StreamingTraffi
         private int _count;
         private long _bytes;
 
+        private ReadOnlySpan<byte> Channel => _right.AsSpan(deliveries._subscribe.Length + 1);
+
         public bool TryWrite(in Record message, uint redeliveryCount) =>
             TryWrite(message.Sequence, message.Timestamp, message.ReplyTo, message.Payload, message.IsEncrypted, redeliveryCount);
 
         /// <summary>
-        /// Only the first message checks that the inbox has a subscriber. If the subscriber leaves later, the remaining messages still count as sent.
+        /// Only the first message checks that the inbox has a subscriber, and that a reload has not denied it the channel since it subscribed. If the
+        /// subscriber leaves later, the remaining messages still count as sent.
         /// </summary>
         public bool TryWrite(
             ulong sequence, long timestamp, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload, bool isEncrypted, uint redeliveryCount)
         {
             var publisher = _publisher ??= deliveries._replies.Rent();
-            if (_count == 0 && !publisher.HasRoom)
+            if (_count == 0 && (!publisher.HasRoom || publisher.IsDeniedToListeners(_inbox, deliveries._subscribe, _right)))
             {
                 return false;
             }
@@ -127,14 +133,14 @@ internal sealed class StanDeliveries(InternalPublishers replies, StreamingTraffi
 
         private ReadOnlySpan<byte> Encode(ulong sequence, long timestamp, ReadOnlySpan<byte> replyTo, ReadOnlySpan<byte> payload, uint redeliveryCount)
         {
-            var needed = _channel.Length + replyTo.Length + payload.Length + StanWriter.MsgProtoOverheadBytes;
+            var needed = Channel.Length + replyTo.Length + payload.Length + StanWriter.MsgProtoOverheadBytes;
             if (_message.Length < needed)
             {
                 ArrayPool<byte>.Shared.Return(_message);
                 _message = ArrayPool<byte>.Shared.Rent(Math.Max(needed, SmallestMessageBytes));
             }
 
-            return _message.AsSpan(0, StanWriter.WriteMsgProto(_message, sequence, _channel, replyTo, payload, timestamp, redeliveryCount));
+            return _message.AsSpan(0, StanWriter.WriteMsgProto(_message, sequence, Channel, replyTo, payload, timestamp, redeliveryCount));
         }
     }
 }

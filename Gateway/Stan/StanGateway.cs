@@ -256,7 +256,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             router,
             new SessionCache(_grains, () => _registration.IsCurrent, _time, keys) { Timeout = _partition is null ? TimeSpan.Zero : Partition.Timeout },
             replies,
-            new StanDeliveries(replies, _traffic, _time, _logger, new StoredPayloads(_cipher)),
+            new StanDeliveries(_subjects, replies, _traffic, _time, _logger, new StoredPayloads(_cipher)),
             new InboxRequests(Id, replies, router, _time));
     }
 

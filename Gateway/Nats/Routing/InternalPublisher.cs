@@ -44,6 +44,30 @@ public sealed class InternalPublisher
     /// </summary>
     public bool IsListenedTo(ReadOnlySpan<byte> inbox, byte[]? pushGroup) => pushGroup is null ? IsAwaited(inbox) : HasSubscriber(inbox, pushGroup);
 
+    /// <summary>
+    /// Whether an inbox has listeners at this server, and none of them may name <paramref name="below"/> in a request to <paramref name="subject"/>. A
+    /// subscription by wildcard counts only where there is no exact one, so that a client that watches all traffic changes nothing.
+    /// </summary>
+    public bool IsDeniedToListeners(ReadOnlySpan<byte> inbox, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below)
+    {
+        var (match, hasListener) = (_dispatcher.Match(inbox), false);
+        var hasExact = match.HasSubscriber(queueGroup: default);
+        foreach (var subscription in match.Plain)
+        {
+            if (!hasExact || inbox.SequenceEqual(subscription.Subject))
+            {
+                if (subscription.Connection.Permissions?.AllowNaming(subject, below) != false)
+                {
+                    return false;
+                }
+
+                hasListener = true;
+            }
+        }
+
+        return hasListener;
+    }
+
     /// <summary>The size beyond which no hub or leaf that wants a subject takes a message.</summary>
     public int FindPayloadLimit(ReadOnlySpan<byte> subject) =>
         _dispatcher.Match(subject).Peers.Max(static peer => (peer as PacedPeer)?.MaxPayloadBytes) ?? int.MaxValue;
