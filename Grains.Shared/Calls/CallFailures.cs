@@ -7,6 +7,7 @@ namespace Bayou.Grains.Shared.Calls;
 public static class CallFailures
 {
     private const string ForgottenGateway = "Unable to find an IGrainContextActivatorProvider for grain type sys.client";
+    private const string UnknownGrain = "Could not find an implementation for interface";
     private const string Unplaced = "Message expired before placement could complete";
 
     /// <summary>The outcome of the call that ended with this exception; null if the exception is not that of a failed call, such as a bug's.</summary>
@@ -22,6 +23,9 @@ public static class CallFailures
 
         // The call was passed to a silo that has forgotten the gateway, and has taken its id for that of a grain.
         InvalidOperationException { Message: ForgottenGateway } => CallOutcome.NotDone,
+
+        // A gateway learns the types of grains from a silo, and one that is stopping may name none.
+        ArgumentException { Message: var text } when text.StartsWith(UnknownGrain, StringComparison.Ordinal) => CallOutcome.NotDone,
 
         // The call's time was over before Orleans had found a silo for its grain.
         OperationCanceledException { Message: var text } when text.StartsWith(Unplaced, StringComparison.Ordinal) => CallOutcome.NotDone,

@@ -37,7 +37,7 @@ internal sealed class GatewayStreaming(
         await SiloRequests.InsistAsync(time, () => encryption.RequireKeyAsync(cancellationToken), cancellationToken, OnFailure);
         await SiloRequests.InsistAsync(time, gateway.RegisterAsync, cancellationToken, OnFailure);
         var inboxes = await SiloRequests.InsistAsync(
-            time, grains.GetGrain<IGatewayRegistryGrain>(0).ListAdoptedInboxesAsync, cancellationToken, OnFailure);
+            time, () => grains.GetGrain<IGatewayRegistryGrain>(0).ListAdoptedInboxesAsync(), cancellationToken, OnFailure);
         gateway.Adopt(inboxes.ToDictionary(static pair => pair.Key, static pair => AckInbox.TryParse(pair.Value, out var inbox)
             ? inbox
             : throw new InvalidDataException($"A session's ack inbox is none: {pair.Value}.")));

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Bayou.Grains.Membership;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Sessions;
@@ -75,9 +76,23 @@ internal sealed partial class SiloHost(
         _stopping.Dispose();
     }
 
-    /// <summary>Whether a first start has failed because of the rest of the cluster, and not of this server.</summary>
+    /// <summary>Orleans wraps the driver's exception, which wraps that of the socket.</summary>
+    internal static bool IsOfDatabase(Exception exception)
+    {
+        for (var cause = exception; cause is not null; cause = cause.InnerException)
+        {
+            if (cause is DbException)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Whether a first start has failed because of the rest of the cluster or its database, and not of this server.</summary>
     private bool IsPassing(Exception exception) =>
-        options.Peers is not null && exception.GetBaseException().IsFailedCall();
+        options.Peers is not null && (exception.GetBaseException().IsFailedCall() || IsOfDatabase(exception));
 
     private SiloLifetime Build() => new(onFatal => SiloContainer.Build(server, options, features, onFatal), time.GetTimestamp());
 

@@ -141,6 +141,11 @@ public sealed class LeaderCallsTests
             ],
             CallFailures.OutcomeOf));
 
+    /// <summary>The text is that of Orleans 10.4.2, in a gateway whose only silo was stopping.</summary>
+    [Fact]
+    public void CallOfAGrainThatNoSiloHasNamed_IsNotDone() => Assert.Equal(
+        CallOutcome.NotDone, CallFailures.OutcomeOf(new ArgumentException("Could not find an implementation for interface Bayou.IEncryptionGrain")));
+
     /// <summary>The text is that of Orleans 10.4.2, seconds after a gateway process was killed.</summary>
     [Fact]
     public void CallToAGatewayThatASiloHasForgotten_IsNotDone() => Assert.Equal(

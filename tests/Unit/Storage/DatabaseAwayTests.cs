@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Bayou.Hosting.Silos;
 using Bayou.Storage.Postgres;
 using Npgsql;
 using Xunit;
@@ -7,6 +8,14 @@ namespace Bayou.Unit.Storage;
 
 public sealed class DatabaseAwayTests
 {
+    [Fact]
+    public void StartOfASilo_KnowsTheDatabaseAmongItsCauses()
+    {
+        var refused = new SocketException((int)SocketError.ConnectionRefused);
+        Assert.True(SiloHost.IsOfDatabase(new AggregateException(new NpgsqlException("Failed to connect", refused))));
+        Assert.False(SiloHost.IsOfDatabase(new AggregateException(refused)));
+    }
+
     [Theory]
     [InlineData("08P01", "server login has been failing, cached error: connection refused (server_login_retry)")]
     [InlineData("08P01", "query_wait_timeout")]
