@@ -3,24 +3,38 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
+using Bayou.Records;
 using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Grains.Sessions;
 
 /// <summary>
-/// Ends, after a start, the subscriptions whose sessions no longer exist, as when the sessions are kept elsewhere now or their database was emptied. Only a
+/// Ends the subscriptions whose sessions no longer exist, as when the sessions are kept elsewhere now or their database was emptied. Only a
 /// session tells its channels of its end, so these would stay for ever. Durables keep their positions.
 /// </summary>
 public sealed partial class OrphanSweep(
-    ReplicaHost host, SessionDirectory sessions, SiloDirectory silos, IGrainFactory grains, TimeProvider time, ILogger<OrphanSweep> logger)
+    ReplicaHost host, SessionDirectory sessions, SiloDirectory silos, IGrainFactory grains, StreamingOptions options, TimeProvider time,
+    ILogger<OrphanSweep> logger)
 {
     /// <summary>A server that runs but is no member here may keep its sessions elsewhere, and still serve their clients.</summary>
     private bool AllShareSessions => host.Services.Peers.Current is var peers && peers.Silos.Keys.All(
         silo => silo == peers.Own || !host.Services.Liveness.IsAlive(silo) || (peers.NameOf(silo) is { } name && silos.Find(name) is not null));
 
-    /// <summary>Sweeps the channels of this silo, again and again until each has answered.</summary>
+    /// <summary>Sweeps the channels of this silo. Where sessions may be lost, that is repeated as often as a mute client would be evicted.</summary>
     public async Task RunAsync(CancellationToken cancellation)
+    {
+        await SweepAllAsync(cancellation);
+        while (sessions.MayBeLost)
+        {
+            var beats = Math.Clamp(options.HeartbeatFailCount, 0, 100) + 1;
+            await Task.Delay(TimerRange.Fit(TimerRange.Fit(options.HeartbeatInterval) * beats), time, cancellation);
+            await SweepAllAsync(cancellation);
+        }
+    }
+
+    /// <summary>Tries again and again, until each channel has answered.</summary>
+    private async Task SweepAllAsync(CancellationToken cancellation)
     {
         var pauses = CallTimes.Of(time).JobPauses();
         while (!await TryAsync(SweepAsync))

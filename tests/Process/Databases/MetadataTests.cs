@@ -130,6 +130,28 @@ public sealed class MetadataTests
     }
 
     [Fact]
+    public async Task Subscriptions_of_a_session_that_is_lost_in_a_failover_end()
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        using var http = new HttpClient();
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf") };
+        await using var server = await StartAsync(launch, "data", database, """hb_interval: "1s", hb_fail_count: 3""");
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        await database.CopyAsync();
+        var client = await StanClient.ConnectAsync(connection);
+        await client.SubscribeAsync("orders");
+        await database.FailOverAsync();
+
+        await Eventually.HoldsAsync(async () => (await client.TrySubscribeAsync("later")).Response.Error.Contains("unknown client", StringComparison.Ordinal));
+
+        var page = new Uri(server.Monitoring, "/streaming/channelsz?channel=orders&subs=1");
+        await Eventually.HoldsAsync(async () =>
+            !(await http.GetStringAsync(page, TestContext.Current.CancellationToken)).Contains(client.Id, StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Sessions_of_clients_that_are_lost_with_the_leader_of_the_metadata_end()
     {
         Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
@@ -172,14 +194,14 @@ public sealed class MetadataTests
         }
     }
 
-    private static async Task<ServerProcess> StartAsync(ServerLaunch launch, string data, PostgresServer? database)
+    private static async Task<ServerProcess> StartAsync(ServerLaunch launch, string data, PostgresServer? database, string streaming = "")
     {
         var metadata = database is null ? "" : $"bayou {{ metadata: postgres, postgres: \"{database.ConnectionString}\" }}";
         await File.WriteAllTextAsync(launch.ConfigurationFile!, $$"""
             listen: 127.0.0.1:{{launch.Port}}
             http: 127.0.0.1:{{launch.MonitoringPort}}
             cluster { name: here, listen: 127.0.0.1:{{FreePort.Find()}} }
-            streaming { dir: {{data}}, cluster { node_id: a, bootstrap: true } }
+            streaming { dir: {{data}}, cluster { node_id: a, bootstrap: true }, {{streaming}} }
             {{metadata}}
             """, TestContext.Current.CancellationToken);
         return await ServerProcess.StartAsync(launch);
