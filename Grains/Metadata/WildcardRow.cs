@@ -29,7 +29,7 @@ internal sealed record WildcardRow(string Key, MetadataRow Row, string Pattern, 
     public static WildcardRow? Parse(string key, MetadataRow row)
     {
         var parts = key[Prefix.Length..].Split('/');
-        var at = Array.FindIndex(parts, HasWildcard);
+        var at = Enumerable.Range(0, parts.Length).FirstOrDefault(place => HasWildcard(parts[place]) && FollowsOwner(parts, place), -1);
         if (at < 1)
         {
             return null;
@@ -81,6 +81,10 @@ internal sealed record WildcardRow(string Key, MetadataRow Row, string Pattern, 
             current = await ReadAgainAsync(metadata);
         }
     }
+
+    /// <summary>Whether a client stands between two equal accounts before a place, since an account may have a wildcard too. A group names no client.</summary>
+    private static bool FollowsOwner(string[] parts, int place) => parts[0].Length == 0
+        || (place % 2 == 1 && !HasWildcard(parts[place / 2]) && parts.AsSpan(0, place / 2).SequenceEqual(parts.AsSpan((place / 2) + 1, place / 2)));
 
     private async Task<WildcardRow?> ReadAgainAsync(MetadataReplica metadata) => await metadata.ReadRowAsync(Key) is { } row ? this with { Row = row } : null;
 

@@ -30,6 +30,7 @@ public sealed class WildcardSubscriptionTests
     [Theory]
     [InlineData("me", "orders.*", "", "a/*/b:c")]
     [InlineData("EAST/me", "EAST/>", "", "d")]
+    [InlineData("e.*/me", "e.*/jobs.*", "", "d")]
     [InlineData("me", "*", "g:h/i", "d/e")]
     [InlineData("EAST/me", "EAST/orders.*", "g", "d")]
     public void Row_TellsPatternAndDurableByItsKey(string client, string pattern, string group, string durable)
