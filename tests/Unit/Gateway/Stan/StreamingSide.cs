@@ -58,7 +58,7 @@ public sealed class StreamingSide : IChannelPorts, IChannelPort, IDisposable
         var channels = new ChannelClient(grains, this, time, NullLogger<ChannelClient>.Instance);
         var replies = new InternalPublishers(_router);
         var backlog = new PublishBacklog(time, NullLogger.Instance);
-        _deliveries = new StanDeliveries(new StanSubjects("_STAN.discover", "c"), replies, Traffic, time, NullLogger.Instance, new StoredPayloads(cipher: null))
+        _deliveries = new StanDeliveries(new StanSubjects("c", "_STAN.discover"), replies, Traffic, time, NullLogger.Instance, new StoredPayloads(cipher: null))
             .Open(new ChannelName("foo"), DeliveryInbox);
         _router.Subscribe("_STAN.pub.c.>"u8,
             new PublishSubscriber(new PublishRights("_STAN.pub.c"), sessions, replies,
