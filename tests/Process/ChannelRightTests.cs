@@ -13,7 +13,7 @@ public sealed class ChannelRightTests
     {
         using var directory = new TemporaryDirectory();
         var file = directory.File("rights.conf");
-        await ConfigureAsync("none");
+        await ConfigureAsync("other-cluster.>");
         await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", file] });
         await using var connection = await NatsConnection.ConnectAsync(server.Port);
         var client = await StanClient.ConnectAsync(connection);
@@ -21,14 +21,14 @@ public sealed class ChannelRightTests
         await client.PublishAsync("salary.eu", "before");
         await Task.WhenAll(named.TakeAndAckAsync(1), all.TakeAndAckAsync(1));
 
-        await ReloadAsync("salary.>");
+        await ReloadAsync("test-cluster.salary.>");
         await client.PublishAsync("salary.eu", "denied");
         await client.PublishAsync("news", "open");
 
         Assert.Equal("news", (await all.TakeAndAckAsync(1))[0].Subject);
         Assert.Null(await named.NextOrNullAsync(Timeouts.Silence));
 
-        await ReloadAsync("none");
+        await ReloadAsync("other-cluster.>");
         Assert.Equal("denied", (await named.NextAsync()).Data.ToStringUtf8());
 
         async Task ReloadAsync(string denied)
@@ -41,7 +41,7 @@ public sealed class ChannelRightTests
 
         Task ConfigureAsync(string denied) => File.WriteAllTextAsync(file, $$"""
             no_auth_user: shop
-            authorization { users: [ { user: shop, password: s, permissions { publish { deny: "_STAN.sub.test-cluster.{{denied}}" } } } ] }
+            authorization { users: [ { user: shop, password: s, permissions { publish { deny: "_STAN.sub.{{denied}}" } } } ] }
             bayou { wildcard_subscriptions: true }
             """, TestContext.Current.CancellationToken);
     }
