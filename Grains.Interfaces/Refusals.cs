@@ -1,3 +1,4 @@
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 
 namespace Bayou.Grains.Interfaces;
@@ -31,7 +32,8 @@ public static class Refusals
 
     /// <summary>The missing letter is part of the format.</summary>
     public static string CaseClash(string name, string existing) =>
-        $"rejecting channel \"{name}\" because channel \"{existing}\" alreay exists (different cases not allowed)";
+        $"rejecting channel \"{ChannelKey.Parse(name).Name}\" because channel \"{ChannelKey.Parse(existing).Name}\" alreay exists "
+        + "(different cases not allowed)";
 
     /// <summary>Parses why a whole batch was refused. The verdict's detail is the original text.</summary>
     public static PublishVerdict Read(string error) => new(Place: 0, Detail: error, Reason: error switch

@@ -142,6 +142,7 @@ public static class GrainServices
 
         services.AddSingleton<SessionDirectory>();
         services.AddSingleton<SessionRecovery>();
+        services.AddSingleton<SessionStoreSwitch>();
         services.AddSingleton<OrphanSweep>();
         services.AddSingleton<WildcardChannels>();
         services.AddSingleton<WildcardDurables>();

@@ -79,7 +79,7 @@ internal static class ServerProcess
         options = options with
         {
             Peers = store is null ? null : options.Peers?.For(store.Identity.Silo),
-            Takeover = options.Peers is not null && TakeoverNote.Exists(options.Streaming.Directory)
+            Takeover = options.Peers is not null && TakeoverNote.IsOfCluster(options.Streaming.Directory)
                 ? options.Takeover with { IsDone = true, Awaited = TakeoverNote.ReadAwaited(options.Streaming.Directory) }
                 : options.Takeover,
         };

@@ -12,6 +12,7 @@ using Bayou.Hosting.Stores;
 using Bayou.Silo.Signals;
 using Bayou.Storage;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -113,6 +114,15 @@ internal static class Standby
         var app = builder.Build(options, Features.OfStandby);
         app.MapMonitoring();
         app.MapStandbyMonitoring();
+
+        // A standby may wait for months, so the probes that end a process pass. Clients belong at the active server.
+        app.MapGet("/livez", static context => context.Response.WriteAsync("Healthy", context.RequestAborted));
+        app.MapGet("/startupz", static context => context.Response.WriteAsync("Healthy", context.RequestAborted));
+        app.MapGet("/readyz", static context =>
+        {
+            context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+            return context.Response.WriteAsync("Unhealthy", context.RequestAborted);
+        });
         return app;
     }
 }

@@ -20,26 +20,27 @@ internal sealed record WildcardRow(string Key, MetadataRow Row, string Pattern, 
 
     /// <summary>All rows, as of everything applied so far on this silo.</summary>
     public static async Task<IEnumerable<WildcardRow>> ListAsync(MetadataReplica metadata) =>
-        (await metadata.ListRowsAsync(Prefix)).Select(static row => Parse(row.Key, row.Value)).OfType<WildcardRow>();
+        (await metadata.ListRowsAsync(Prefix)).SelectMany(static row => Parse(row.Key, row.Value));
 
     /// <summary>
-    /// Takes a <c>WildcardSubscription.DurableKey</c> apart; null if it is none. Client and pattern each begin with the account, and a durable's name
-    /// may have slashes, so the pattern is found by its wildcard.
+    /// Takes a <c>WildcardSubscription.DurableKey</c> apart. Client and pattern each begin with the account, and a durable's name may have slashes, so the
+    /// pattern is found by its wildcard. A group's key has several readings if its account or its name has a wildcard too. All count, since a channel that
+    /// waits for too much loses nothing.
     /// </summary>
-    public static WildcardRow? Parse(string key, MetadataRow row)
+    public static IEnumerable<WildcardRow> Parse(string key, MetadataRow row)
     {
         var parts = key[Prefix.Length..].Split('/');
-        var at = Enumerable.Range(0, parts.Length).FirstOrDefault(place => HasWildcard(parts[place]) && FollowsOwner(parts, place), -1);
-        if (at < 1)
-        {
-            return null;
-        }
+        var places = Enumerable.Range(1, parts.Length - 1).Where(place => HasWildcard(parts[place]));
+        return parts[0].Length > 0
+            ? from at in places.Where(place => FollowsOwner(parts, place)).Take(1)
+              let ownerEnd = (at + 1) / 2
+              select new WildcardRow(key, row, Join(ownerEnd..(at + 1)), new DurableKey(Join((at + 1)..), Join(..ownerEnd), QueueGroup: null))
+            : from at in places
+              let name = Join((at + 1)..).Split(':', 2)
+              where name.Length == 2
+              select new WildcardRow(key, row, Join(1..(at + 1)), new DurableKey(name[0], ClientId: null, name[1]));
 
-        var (ownerEnd, name) = (parts[0].Length == 0 ? 1 : (at + 1) / 2, string.Join('/', parts[(at + 1)..]));
-        var durable = parts[0].Length == 0 && name.Split(':', 2) is [var shared, var group]
-            ? new DurableKey(shared, ClientId: null, group)
-            : new DurableKey(name, string.Join('/', parts[..ownerEnd]), QueueGroup: null);
-        return new WildcardRow(key, row, string.Join('/', parts[ownerEnd..(at + 1)]), durable);
+        string Join(Range range) => string.Join('/', parts[range]);
     }
 
     public static bool HasWildcard(string name) => Array.Exists(name.Split('.'), static token => token is "*" or ">");
@@ -82,9 +83,9 @@ internal sealed record WildcardRow(string Key, MetadataRow Row, string Pattern, 
         }
     }
 
-    /// <summary>Whether a client stands between two equal accounts before a place, since an account may have a wildcard too. A group names no client.</summary>
-    private static bool FollowsOwner(string[] parts, int place) => parts[0].Length == 0
-        || (place % 2 == 1 && !HasWildcard(parts[place / 2]) && parts.AsSpan(0, place / 2).SequenceEqual(parts.AsSpan((place / 2) + 1, place / 2)));
+    /// <summary>Whether a client stands between two equal accounts before a place, since an account may have a wildcard too.</summary>
+    private static bool FollowsOwner(string[] parts, int place) =>
+        place % 2 == 1 && !HasWildcard(parts[place / 2]) && parts.AsSpan(0, place / 2).SequenceEqual(parts.AsSpan((place / 2) + 1, place / 2));
 
     private async Task<WildcardRow?> ReadAgainAsync(MetadataReplica metadata) => await metadata.ReadRowAsync(Key) is { } row ? this with { Row = row } : null;
 

@@ -35,10 +35,7 @@ public sealed record WildcardSubscription
 
     internal AckInbox AckInbox => AckInbox.OfWildcard(Request.AckSecret);
 
-    /// <summary>
-    /// Cluster-wide key of a durable or a durable queue group; null for other subscriptions. It is unambiguous: client ids and patterns have no slash, and a
-    /// group's durable name has no colon.
-    /// </summary>
+    /// <summary>Cluster-wide key of a durable or a durable queue group; null for other subscriptions. <c>WildcardRow</c> takes it apart.</summary>
     internal string? DurableKey =>
         Request.DurableName.Length == 0 ? null
         : !IsQueueGroup ? $"{Request.Client.Value}/{Pattern}/{Request.DurableName}"

@@ -48,6 +48,11 @@ internal sealed partial class EncryptionGuard(
         settled.TrySetResult();
     }
 
+    /// <summary>Whether a gateway that has started would be refused now, because a key that it lacks has come into force.</summary>
+    public async Task<bool> IsOutdatedAsync() => cipher is null
+        ? !await Keys.AcceptsAsync(ReadOnlyMemory<byte>.Empty)
+        : (await Keys.OfferAsync(MakeOffer(cipher))).Verdict == KeyVerdict.Refused;
+
     public void Dispose() => _timer.Dispose();
 
     /// <summary>

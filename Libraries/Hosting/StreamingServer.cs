@@ -128,6 +128,7 @@ internal sealed class StreamingServer(
             replicas.ConfirmRollback();
         }
 
+        await SiloRequests.InsistAsync(time, () => silo.Services.GetRequiredService<SessionStoreSwitch>().EndEarlierSessionsAsync(), cancellationToken);
         if (claims is not null)
         {
             await claims.RecallAsync(cancellationToken);

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Bayou.Gateway.JetStream.OtherServers;
 using Bayou.Grains.Interfaces.Streams;
+using Bayou.Grains.Shared.Headers;
 using NATS.Client.Core;
 
 namespace Bayou.Silo.Commands;
@@ -186,6 +187,11 @@ internal sealed class CopyCommand(MessagingConsole console)
             throw new IOException("nats-server 2.9 would refuse all clients of MQTT beside it: use 2.10 or later, or go on without retained messages");
         }
 
+        if (minor < 10 && info["config"]!["sources"] is JsonArray { Count: > 0 } && await MayMixSourceHeadersAsync(stream, info, servers, cancellation))
+        {
+            throw new IOException("nats-server 2.9 may lose the positions of its sources, and store their messages twice: use 2.10 or later");
+        }
+
         // There, a source that cannot store a message gives up its consumer, and a stream of interest then drops what only that one wanted.
         foreach (var origin in (info["sources"] as JsonArray ?? []).Where(static origin => origin!["external"] is null && origin["error"] is not null))
         {
@@ -195,6 +201,22 @@ internal sealed class CopyCommand(MessagingConsole console)
             {
                 throw new IOException($"it has yet to take messages of {name}, which nats-server drops before 2.14: make room for them first");
             }
+        }
+    }
+
+    /// <summary>
+    /// nats-server 2.9 reads only its own short form of the header with a source's position. It goes on behind the last such message, or by the time if
+    /// there is none. In a stream with subjects of its own, the first and the last message need not be of a source.
+    /// </summary>
+    private static async Task<bool> MayMixSourceHeadersAsync(string stream, JsonNode info, Servers servers, CancellationToken cancellation)
+    {
+        return CountOf(info) > 1
+            && (info["config"]!["subjects"] is JsonArray { Count: > 0 } || (await IsShortAsync("first_seq") && !await IsShortAsync("last_seq")));
+
+        async Task<bool> IsShortAsync(string end)
+        {
+            var found = await servers.Source.AskAsync($"STREAM.MSG.GET.{stream}", new JsonObject { ["seq"] = (ulong)info["state"]![end]! }, cancellation);
+            return HeaderBlock.FindText(Convert.FromBase64String((string?)found["message"]!["hdrs"] ?? ""), "Nats-Stream-Source"u8)?.Split(' ').Length == 2;
         }
     }
 

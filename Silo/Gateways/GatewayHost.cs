@@ -49,11 +49,11 @@ internal static class GatewayHost
             provider.GetRequiredService<TimeProvider>(),
             provider.GetRequiredService<ILogger<LinkedChannels>>()));
         builder.Services.AddSingleton<IChannelPorts>(static provider => provider.GetRequiredService<LinkedChannels>());
-        builder.Services.AddSingleton<PortAuthenticator>().AddSingleton<SiloFinder>();
+        builder.Services.AddSingleton<PortAuthenticator>().AddSingleton<SiloFinder>().AddSingleton<SiloKeys>();
         builder.Services.AddSingleton<IRouteInfoExtension>(static provider => provider.GetRequiredService<SiloFinder>());
         builder.Services.AddSingleton<IGatewayListProvider>(static provider => provider.GetRequiredService<SiloFinder>());
         builder.Services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>>(
-            provider => ActivatorUtilities.CreateInstance<GatewayStreaming>(provider, options));
+            provider => ActivatorUtilities.CreateInstance<GatewayStreaming>(provider, options, ClusterServices.Leave(provider)));
         builder.Services.AddHostedService(static provider => CreateWatch(provider));
         if (ServerFeature.FindGrainHosting(features) is { } hosting)
         {
@@ -63,6 +63,8 @@ internal static class GatewayHost
         {
             builder.Services.AddSingleton<ILifecycleParticipant<IClusterClientLifecycle>, SiloRedialer>();
             builder.Host.UseOrleansClient(client => ConfigureClient(client, options, silos));
+            builder.Services.AddSingleton(static provider =>
+                new GrainInterfaceTypeToGrainTypeResolver(new LastingManifest(provider.GetRequiredService<IClusterManifestProvider>())));
         }
 
         var app = builder.Build(options, features);

@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
+using Bayou.Records.Retries;
 using Microsoft.Extensions.Logging;
 
 namespace Bayou.Silo.Gateways;
@@ -12,12 +13,13 @@ namespace Bayou.Silo.Gateways;
 /// Starts the streaming side of a gateway once silos can be called, and stops it before the Orleans client stops. Core NATS does not wait for it.
 /// </summary>
 internal sealed class GatewayStreaming(
-    StanGateway gateway, EncryptionGuard encryption, IGrainFactory grains, SiloFinder silos, ServerOptions options, ILoggerFactory loggers,
-    TimeProvider time, JetStreamGateway? jetStream = null) : ILifecycleParticipant<IClusterClientLifecycle>
+    StanGateway gateway, EncryptionGuard encryption, IGrainFactory grains, SiloFinder silos, SiloKeys keys, ServerOptions options, Action<string> leave,
+    ILoggerFactory loggers, TimeProvider time, JetStreamGateway? jetStream = null) : ILifecycleParticipant<IClusterClientLifecycle>, IDisposable
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(10);
 
     private readonly ILogger _logger = loggers.CreateLogger(StreamingServer.LogCategory);
+    private readonly CancellationTokenSource _stopping = new();
     private volatile string _trouble = "none has answered yet";
 
     public void Participate(IClusterClientLifecycle lifecycle)
@@ -32,6 +34,8 @@ internal sealed class GatewayStreaming(
         lifecycle.Subscribe(nameof(GatewayStreaming), ServiceLifecycleStage.Active, StartAsync, _ => StopAsync());
     }
 
+    public void Dispose() => _stopping.Dispose();
+
     private async Task StartAsync(CancellationToken cancellationToken)
     {
         await SiloRequests.InsistAsync(time, () => encryption.RequireKeyAsync(cancellationToken), cancellationToken, OnFailure);
@@ -41,6 +45,8 @@ internal sealed class GatewayStreaming(
         gateway.Adopt(inboxes.ToDictionary(static pair => pair.Key, static pair => AckInbox.TryParse(pair.Value, out var inbox)
             ? inbox
             : throw new InvalidDataException($"A session's ack inbox is none: {pair.Value}.")));
+        var stopping = _stopping.Token;
+        _ = WatchLoop.RunAsync(() => LeaveIfKeyIsOutdatedAsync(stopping), OnFailure, time, stopping);
         gateway.Serve();
         if (jetStream is not null)
         {
@@ -51,6 +57,7 @@ internal sealed class GatewayStreaming(
 
     private async Task StopAsync()
     {
+        await _stopping.CancelAsync();
         gateway.StopListening();
         if (jetStream is not null)
         {
@@ -58,6 +65,19 @@ internal sealed class GatewayStreaming(
         }
 
         await gateway.StopAsync();
+    }
+
+    /// <summary>Such a gateway would store messages in plain or under a former key, and could deliver no new ones.</summary>
+    private async Task<bool> LeaveIfKeyIsOutdatedAsync(CancellationToken stopping)
+    {
+        await Task.Delay(CallTimes.Of(time).JobPause, time, stopping);
+        if (!keys.AnyDiffers || !await encryption.IsOutdatedAsync())
+        {
+            return false;
+        }
+
+        leave("The cluster has an encryption key in force that this gateway lacks. Start the gateway with that key");
+        return true;
     }
 
     private void OnFailure(Exception exception) => _trouble = exception.Message;

@@ -16,7 +16,7 @@ namespace Bayou.Silo.Gateways;
 /// Tells Orleans and the links which silos a gateway may call: those that announce their addresses over its routes. So a gateway needs only the addresses of
 /// its routes.
 /// </summary>
-internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels links, SiloAddresses addresses, PortAuthenticator authenticator)
+internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels links, SiloAddresses addresses, PortAuthenticator authenticator, SiloKeys keys)
     : IRouteInfoExtension, IGatewayListProvider
 {
     private readonly ConcurrentDictionary<string, IPEndPoint> _silos = new(StringComparer.Ordinal);
@@ -60,6 +60,13 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
             return;
         }
 
+        if (!keys.TryAdd(peer, description))
+        {
+            // Orleans would call the address of this server's predecessor.
+            addresses.Remove(node);
+            return;
+        }
+
         // The link ends with the route, but Orleans keeps its connection.
         addresses.Set(node, name, authenticator.Watch(peer.Holder, address));
         _silos[peer.ServerId] = name;
@@ -72,6 +79,7 @@ internal sealed class SiloFinder(StreamingOptions streaming, LinkedChannels link
 
     public void OnPeerLost(RoutePeer peer)
     {
+        keys.Remove(peer);
         _silos.TryRemove(peer.ServerId, out _);
         if (_nodes.TryRemove(peer.ServerId, out var node) && !_nodes.Values.Contains(node))
         {

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using Bayou.Conformance.Clients;
 using Bayou.Gateway.Settings;
 using Bayou.TestKit;
@@ -37,6 +38,28 @@ public sealed class OperatorTests(NodePrograms programs) : IDisposable
         await File.WriteAllTextAsync(credentials, _operator.CreateCredentials());
         await programs.RunAsync("users.mjs", "logs_in_with_credentials", gateway.Port, ("BAYOU_CREDENTIALS", credentials));
         await Programs.RunAsync([ServerProgram.Path, "pub", "a", "b", "--creds", credentials, "-s", $"127.0.0.1:{gateway.Port}"]);
+    }
+
+    [Theory]
+    [InlineData(ServerKind.Gateway)]
+    [InlineData(ServerKind.Oracle)]
+    public async Task TagsAndIssuerOfAUser_AreInItsEventAndOnThePage(ServerKind kind)
+    {
+        var configuration = _operator.Configure((_operator.Account, Account), (_system, _operator.SignAccount(account: _system)))
+            + $"system_account: {_system.Public}\n";
+        await using var server = await ReloadingServer.StartAsync(kind, configuration);
+        using var admin = await server.ConnectAsync();
+        await admin.RoundTripAsync(Connect(admin, _operator.SignUser(_user, signer: _system)) + $"SUB $SYS.ACCOUNT.{_operator.Account.Public}.CONNECT 1\r\n");
+        using var client = await server.ConnectAsync();
+        await client.RoundTripAsync(Connect(client, _operator.SignUser(_user, new { tags = (string[])["team:a"] })));
+
+        var page = await server.PageAsync($"connz?auth=1&acc={_operator.Account.Public}");
+        await admin.ReadUntilAsync("\"client\":");
+        foreach (var text in (string[])[await admin.ReadUntilAsync("\r\n"), JsonSerializer.Serialize(page)])
+        {
+            Assert.Contains("\"tags\":[\"team:a\"]", text, StringComparison.Ordinal);
+            Assert.Contains($"\"issuer_key\":\"{_operator.Account.Public}\"", text, StringComparison.Ordinal);
+        }
     }
 
     [Fact]

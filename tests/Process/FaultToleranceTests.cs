@@ -23,6 +23,9 @@ public sealed class FaultToleranceTests
         await using var standby = ServerProcess.Begin(Launch(directory, routes, 1));
         await standby.WaitForLogAsync("Standby of group pair");
         Assert.Equal((HttpStatusCode.OK, HttpStatusCode.NoContent), (await AskAsync(active), await AskAsync(standby)));
+        Assert.Equal(
+            (HttpStatusCode.OK, HttpStatusCode.OK, HttpStatusCode.ServiceUnavailable),
+            (await AskAsync(standby, "/livez"), await AskAsync(standby, "/startupz"), await AskAsync(standby, "/readyz")));
 
         // Its client is connected to the server that has no channels.
         await using var connection = await NatsConnection.ConnectAsync(standby.Port, reconnects: true);
@@ -335,10 +338,10 @@ public sealed class FaultToleranceTests
     private static Task WaitUntilServedAsync(NatsConnection connection) =>
         Eventually.HoldsAsync(async () => !(await connection.RequestAsync(StanClient.Discover, [])).IsNoResponders);
 
-    private static async Task<HttpStatusCode> AskAsync(ServerProcess server)
+    private static async Task<HttpStatusCode> AskAsync(ServerProcess server, string page = "/streaming/isFTActive")
     {
         using var http = new HttpClient();
-        using var answer = await http.GetAsync(new Uri(server.Monitoring, "/streaming/isFTActive"), TestContext.Current.CancellationToken);
+        using var answer = await http.GetAsync(new Uri(server.Monitoring, page), TestContext.Current.CancellationToken);
         return answer.StatusCode;
     }
 }

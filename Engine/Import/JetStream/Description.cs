@@ -12,7 +12,7 @@ public sealed class Description
     internal const string File = "meta.inf";
 
     private const string CreatedField = "Created";
-    private const string KeyFile = "meta.key";
+    internal const string KeyFile = "meta.key";
     private const string SumFile = "meta.sum";
 
     internal Description(JsonElement config, DateTimeOffset created) =>

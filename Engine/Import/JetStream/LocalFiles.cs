@@ -9,7 +9,7 @@ namespace Bayou.Import.JetStream;
 /// <summary>nats-server's files in a directory of this machine. They are only ever opened for reading.</summary>
 public sealed class LocalFiles : IStoreFiles
 {
-    private const string Folder = "jetstream";
+    public const string Folder = "jetstream";
 
     /// <summary>A folder at the top of a volume that is no account, and that only root may read.</summary>
     private const string RecoveredFiles = "lost+found";

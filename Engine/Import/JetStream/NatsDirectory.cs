@@ -22,6 +22,7 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
 
     private readonly NatsFolder _root = new(files);
     private readonly Dictionary<string, NatsFolder> _streams = new(StringComparer.Ordinal);
+    private bool? _opensSome;
 
     public string Name => files.Name;
 
@@ -69,6 +70,11 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
         var (folder, keys) = (StreamsOf(account).Open(name), KeysOf(account));
         try
         {
+            if (folder.Has(Description.File) && folder.LengthOf(Description.File) > 0)
+            {
+                RequireKey(folder, keys, name);
+            }
+
             if (Description.Read(folder, keys, name) is not { } description)
             {
                 return BlockFile.AllIn(folder.Open("msgs"), name, keys).TrueForAll(static block => block.Length == 0)
@@ -126,6 +132,22 @@ public sealed class NatsDirectory(IStoreFiles files, IReadOnlyList<string> secre
     }
 
     internal StoreKeys KeysOf(string owner) => new(secrets, owner);
+
+    /// <summary>Tells a damaged key file from a wrong key, which opens that of no stream.</summary>
+    /// <exception cref="InvalidDataException">The file is damaged.</exception>
+    /// <exception cref="SourceException">The keys are wrong.</exception>
+    internal void RequireKey(NatsFolder folder, StoreKeys keys, string context)
+    {
+        if (folder.Read(Description.KeyFile) is { } file && keys.Open(file, context) is null)
+        {
+            throw (_opensSome ??= StreamNames.Any(Opens))
+                ? new InvalidDataException("the keys open other streams, but not its key file, which is damaged or needs a prev_key")
+                : keys.Refuse(folder.Path);
+        }
+
+        bool Opens((string Account, string Name) stream) =>
+            StreamsOf(stream.Account).Open(stream.Name).Read(Description.KeyFile) is { } other && KeysOf(stream.Account).Open(other, stream.Name) is not null;
+    }
 
     /// <summary>nats-server begins a new log when its system account changes, and leaves the former one behind.</summary>
     private NatsFolder? FindGroups()

@@ -204,8 +204,9 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         }
 
         // Without this a wrong key would look like damage in every block.
-        var (folder, keys) = (server.Groups.Open(group), server.KeysOf(group));
-        return folder.Read("meta.key") is { } file && keys.Open(file, group) is null ? throw keys.Refuse(folder.Path) : new RaftLog(server.Groups, group, keys);
+        var keys = server.KeysOf(group);
+        server.RequireKey(server.Groups.Open(group), keys, group);
+        return new RaftLog(server.Groups, group, keys);
     }
 
     private NatsStream Read(AssignedStream stream)

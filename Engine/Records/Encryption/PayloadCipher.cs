@@ -63,6 +63,9 @@ public sealed class PayloadCipher : IDisposable
     /// <summary>Empty without a previous key.</summary>
     public ReadOnlyMemory<byte> PreviousFingerprint => _previous?.Fingerprint;
 
+    /// <summary>Fingerprint of the key that new messages are under; empty while they are stored in plain.</summary>
+    public ReadOnlyMemory<byte> WritingFingerprint => _writing?.Fingerprint;
+
     /// <summary>Whether new messages are to be encrypted. They are not while a cluster that had no key waits for all its servers to get one.</summary>
     public bool IsEncrypting => _writing is not null;
 

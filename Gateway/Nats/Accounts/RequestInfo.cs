@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Shared.Headers;
@@ -31,6 +32,9 @@ public sealed record RequestInfo
     public string? Server { get; init; }
     public string? Cluster { get; init; }
     public string? Stop { get; init; }
+    public string? IssuerKey { get; init; }
+    public string? NameTag { get; init; }
+    public IReadOnlyList<string>? Tags { get; init; }
     public string? Kind { get; init; }
     public string? ClientType { get; init; }
     public string? ClientId { get; init; }
@@ -52,6 +56,9 @@ public sealed record RequestInfo
         Rtt = RoundTripOf(client),
         Server = server,
         Cluster = cluster,
+        IssuerKey = client.Options.Labels?.Issuer,
+        NameTag = NullIfEmpty(client.Options.Labels?.Name),
+        Tags = client.Options.Labels?.Tags is [_, ..] tags ? tags : null,
         Kind = client.Options.IsLeaf ? "Leafnode" : "Client",
         ClientType = client.Options.MqttClient is null ? "nats" : "mqtt",
         ClientId = NullIfEmpty(client.Options.MqttClient),
@@ -77,17 +84,58 @@ public sealed record RequestInfo
                 Cluster = isShared ? accounts.ClusterName : null,
             }
             : new RequestInfo { Acc = importer.Name };
+        return Replace(message.Headers, JsonSerializer.SerializeToUtf8Bytes(info, RequestInfoJson.Default.RequestInfo));
+    }
+
+    /// <summary>Whether a client library might find this header among these. Allocates nothing for the usual message, which lacks its name.</summary>
+    internal static bool MayBeIn(ReadOnlySpan<byte> headers)
+    {
+        var middle = "quest-Info"u8;
+        for (var rest = headers; rest.IndexOfAny((byte)'q', (byte)'Q') is >= 0 and var at && at + middle.Length <= rest.Length; rest = rest[(at + 1)..])
+        {
+            if (Ascii.EqualsIgnoreCase(rest.Slice(at, middle.Length), middle))
+            {
+                return Array.Exists(Encoding.Latin1.GetString(headers).Split("\r\n"), MayBeHeader);
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>Builds the headers of a leaf's message. A leaf speaks only for the account that it has joined; what else it says of its client stays.</summary>
+    internal static byte[] Bind(ReadOnlySpan<byte> headers, string account)
+    {
+        var fields = new JsonObject { ["acc"] = account };
+        try
+        {
+            var given = JsonNode.Parse(HeaderBlock.Find(headers, "Nats-Request-Info"u8)) as JsonObject ?? [];
+            foreach (var (name, value) in given.Where(static field => !field.Key.Equals("acc", StringComparison.OrdinalIgnoreCase)))
+            {
+                fields[name] = value?.DeepClone();
+            }
+
+            return Replace(headers, Encoding.UTF8.GetBytes(fields.ToJsonString()));
+        }
+        catch (Exception exception) when (exception is JsonException or ArgumentException or InvalidOperationException)
+        {
+            // Other readers might make sense of it, so only the account is left.
+            return Replace(headers, JsonSerializer.SerializeToUtf8Bytes(new RequestInfo { Acc = account }, RequestInfoJson.Default.RequestInfo));
+        }
+    }
+
+    private static byte[] Replace(ReadOnlySpan<byte> headers, byte[] json)
+    {
         var text = new StringBuilder(Version + "\r\n");
-        if (!message.Headers.IsEmpty)
+        if (!headers.IsEmpty)
         {
             // Latin-1 keeps every byte. Readers stop at a wrong first line, a blank one or one without a colon, and would miss the header behind it.
-            var lines = Encoding.Latin1.GetString(HeaderBlock.LinesOf(message.Headers)).Split("\r\n");
-            var first = HeaderBlock.HasStatusCode(message.Headers) && lines[0].Length > 0 && !MayBeHeader(lines[0]) ? lines[0] : Version;
+            var lines = Encoding.Latin1.GetString(HeaderBlock.LinesOf(headers)).Split("\r\n");
+            var first = HeaderBlock.HasStatusCode(headers) && lines[0].Length > 0 && !MayBeHeader(lines[0]) ? lines[0] : Version;
             var kept = lines.Skip(1).Where(static line => line.Contains(':', StringComparison.Ordinal) && !MayBeHeader(line));
             text.Clear().AppendJoin("\r\n", kept.Prepend(first).Select(HeaderBlock.Value).Where(static line => !MayBeHeader(line))).Append("\r\n");
         }
 
-        text.Append(Header + ": ").Append(Encoding.Latin1.GetString(JsonSerializer.SerializeToUtf8Bytes(info, RequestInfoJson.Default.RequestInfo)));
+        text.Append(Header + ": ").Append(Encoding.Latin1.GetString(json));
         return Encoding.Latin1.GetBytes(text.Append("\r\n\r\n").ToString());
     }
 

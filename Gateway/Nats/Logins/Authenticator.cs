@@ -196,11 +196,8 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
         : OperatorUsers?.Find(answer, user, address, now) ?? _callouts?.Find(answer, user, address, now)
         ?? new RefusedAttempt("There is no authorization service any more", ProtocolError.None);
 
-    private static UserRules? RulesFor(string account, UserPermissions permissions, GatewayOptions options)
-    {
-        permissions = options.Callout?.Account == account ? CalloutQuestion.Restrict(permissions) : permissions;
-        return permissions.AreUnrestricted ? null : new UserRules(permissions);
-    }
+    private static UserRules? RulesFor(string account, UserPermissions permissions, GatewayOptions options) =>
+        UserRules.Of(permissions, options.Callout?.Account == account ? CalloutQuestion.Restrict(permissions) : permissions);
 
     private static bool SaysNothing(ConnectOptions connect) =>
         string.IsNullOrEmpty(connect.User + connect.Password + connect.AuthToken + connect.NKey);
@@ -278,6 +275,7 @@ internal sealed class ClientAuthenticators
     public ClientAuthenticators(GatewayOptions options, OperatorAccounts? accounts = null)
     {
         var (hasWebSockets, hasMqtt) = (options.WebSocket.Port is not null, options.Mqtt.Port is not null);
+        var webSocketsBringCertificates = hasWebSockets && options.WebSocket.Tls is { RequiresValidCertificate: true };
         var mapped = options.Users.Where(HasCertificate).Select(static user => user.Name).ToHashSet(StringComparer.Ordinal);
         _others = new(options, accounts, mapped);
         _webSockets = hasWebSockets ? new(options.WebSocket.OverLoginOf(options), accounts, mapped) : null;
@@ -292,8 +290,9 @@ internal sealed class ClientAuthenticators
 
         bool HasCertificate(GatewayUser user) => (options.Tls is { MapUsers: true } && user.MayConnectPlainly)
             || (options.WebSocket.MapsUsers && (user.MayUseWebSocket || (hasMqtt && user.MayUseMqttOverWebSocket)))
-            || (options.Leaves is { Port: not null, Users.Count: 0, Tls.MapUsers: true } && user.MayBeLeaf)
-            || (options.Mqtt.MapsUsers && user.MayUseMqtt);
+            || (options.Leaves is { Port: not null, Users.Count: 0, Tls.MapUsers: true }
+                && (user.MayBeLeaf || (webSocketsBringCertificates && user.MayBeLeafOverWebSocket)))
+            || (options.Mqtt.MapsUsers && (user.MayUseMqtt || (webSocketsBringCertificates && user.MayUseMqttOverWebSocket)));
     }
 
     /// <summary>Authenticator of one kind of NATS clients.</summary>

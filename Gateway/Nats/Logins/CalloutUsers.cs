@@ -63,10 +63,11 @@ internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callou
             return new RefusedAttempt(mistake) { Account = user.Audience };
         }
 
-        var permissions = user.Audience == callout.Account ? CalloutQuestion.Exclude(rights.ToPermissions()) : rights.ToPermissions();
+        var own = rights.ToPermissions();
+        var rules = UserRules.Of(own, user.Audience == callout.Account ? CalloutQuestion.Exclude(own) : own);
         return new AnsweredAttempt(user.Name)
         {
-            Rules = permissions.AreUnrestricted ? null : new UserRules(permissions), Account = user.Audience, Limits = limits, End = end,
+            Rules = rules, Account = user.Audience, Limits = limits, End = end,
             NeedsProxy = rights.ProxyRequired, Identity = user.Name is [_, ..] ? user.Name : null,
         };
     }

@@ -362,7 +362,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
     private void Become(LoginAttempt attempt, Authenticator authenticator)
     {
         (_judged, _verdict) = (attempt, true);
-        connection.Options = attempt.Rename(connection.Options);
+        connection.Options = attempt.Rename(connection.Options) with { Labels = attempt.Labels };
         connection.Name(attempt.Identity);
         if (attempt.End is not null)
         {

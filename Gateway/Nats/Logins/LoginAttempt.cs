@@ -21,6 +21,9 @@ internal abstract record LoginAttempt(UserRules? Rules)
     /// <summary>When the login expires; null for never.</summary>
     public LoginEnd? End { get; init; }
 
+    /// <summary>The labels in the user's JWT; null without an operator.</summary>
+    public UserLabels? Labels { get; init; }
+
     /// <summary>Whether the client must come through a trusted proxy.</summary>
     public bool NeedsProxy { get; init; }
 
@@ -37,7 +40,7 @@ internal abstract record LoginAttempt(UserRules? Rules)
     public virtual ConnectOptions Rename(ConnectOptions connect) => Login is { } name ? connect with { NKey = name } : connect;
 
     /// <summary>The credentials alone, without the rights that they grant. Attempts with equal questions have the same result.</summary>
-    public LoginAttempt Question => this with { Rules = null, Account = "", Identity = null, Limits = null, End = null, NeedsProxy = false };
+    public LoginAttempt Question => this with { Rules = null, Account = "", Identity = null, Limits = null, End = null, NeedsProxy = false, Labels = null };
 
     /// <summary>Checks the credentials.</summary>
     public abstract bool IsTrue();

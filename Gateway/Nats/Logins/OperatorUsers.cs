@@ -173,15 +173,14 @@ internal sealed class OperatorUsers(OperatorAccounts accounts, string systemAcco
             return refusal with { Account = account.Name };
         }
 
-        var permissions = (rights.HavePermissions ? rights : account.Claims.DefaultPermissions).ToPermissions();
-        if (account.Claims.Authorization.AuthUsers.Count > 0)
-        {
-            permissions = attempt is AnsweredAttempt ? CalloutQuestion.Exclude(permissions) : CalloutQuestion.Restrict(permissions);
-        }
-
+        var own = (rights.HavePermissions ? rights : account.Claims.DefaultPermissions).ToPermissions();
+        var enforced = account.Claims.Authorization.AuthUsers.Count == 0 ? own
+            : attempt is AnsweredAttempt ? CalloutQuestion.Exclude(own)
+            : CalloutQuestion.Restrict(own);
         return attempt with
         {
-            Rules = permissions.AreUnrestricted ? null : new UserRules(permissions),
+            Rules = UserRules.Of(own, enforced),
+            Labels = new UserLabels(user.Name, user.Claims.Tags, user.Issuer),
             Account = account.Name,
             Identity = attempt is JwtAttempt ? user.Subject : user.Name is [_, ..] ? user.Name : null,
             Limits = limits,

@@ -35,6 +35,9 @@ public sealed class ConnectionPermissions : IPublishRights
     /// <summary>The permissions as they were given.</summary>
     public UserPermissions Granted => _rules.Permissions;
 
+    /// <inheritdoc/>
+    public bool AreImposed => _rules.AreImposed;
+
     /// <summary>Whether the client may answer the requests that it receives, on whatever subject they name.</summary>
     public bool MayAnswer => _replies is not null;
 

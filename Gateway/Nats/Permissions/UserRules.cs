@@ -14,6 +14,13 @@ internal sealed class UserRules(UserPermissions permissions)
     public SubscribeRules Subscribe { get; } = new(ImpliedSubjects.AddTo(permissions.Subscribe));
 
     public ResponsePermission? Responses { get; } = permissions.Responses;
+
+    /// <summary>Whether the user has no permissions of its own, and is only kept from the subjects of an auth callout.</summary>
+    public bool AreImposed { get; private init; }
+
+    /// <summary>The rules for a user's own permissions with what the server has added to them; null for no restrictions.</summary>
+    public static UserRules? Of(UserPermissions own, UserPermissions enforced) =>
+        enforced.AreUnrestricted ? null : new UserRules(enforced) { AreImposed = own.AreUnrestricted };
 }
 
 /// <summary>Where a user may publish.</summary>

@@ -57,6 +57,9 @@ public sealed record ConnectOptions
     /// <summary>Whether an auth callout has let the client in, so that its name proves no configured user; not taken from CONNECT.</summary>
     public bool IsOfCallout { get; init; }
 
+    /// <summary>The labels in the user's JWT, once that is accepted; not taken from CONNECT.</summary>
+    internal UserLabels? Labels { get; init; }
+
     public string? Account { get; init; }
 
     public bool NewAccount { get; init; }
@@ -75,3 +78,6 @@ public sealed record ConnectOptions
         static string? Pick(string? own, string? other) => string.IsNullOrEmpty(own) ? other : own;
     }
 }
+
+/// <summary>The name and tags in a user's JWT, and the key that has signed it. Services may decide by them.</summary>
+internal sealed record UserLabels(string Name, IReadOnlyList<string> Tags, string Issuer);

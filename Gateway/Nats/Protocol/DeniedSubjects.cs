@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Text;
 using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Protocol;
@@ -20,7 +18,7 @@ public static class DeniedSubjects
 
     /// <summary>The message as a stream is to store it.</summary>
     public static PublishedMessage Drop(scoped in PublishedMessage message) =>
-        With(message with { StoredSubject = default }, Unmark(message.Headers.ToArray()));
+        (message with { StoredSubject = default }).WithHeaders(Unmark(message.Headers.ToArray()));
 
     public static byte[] Unmark(byte[] headers) => !IsMarked(headers) ? headers
         : HeaderBlock.Rewrite(headers, "", Header) is var rest && rest.AsSpan().SequenceEqual("NATS/1.0\r\n\r\n"u8) ? [] : rest;
@@ -28,16 +26,11 @@ public static class DeniedSubjects
     internal static bool NeedsMark(in PublishedMessage message) => !message.StoredSubject.IsEmpty && !IsNeverMarked(message.Subject) && HasOne(message);
 
     internal static PublishedMessage Mark(scoped in PublishedMessage message) =>
-        With(message, HeaderBlock.Rewrite(message.Headers, $"{Header} true\r\n", Header));
+        message.WithHeaders(HeaderBlock.Rewrite(message.Headers, $"{Header} true\r\n", Header));
 
     /// <summary>Deliveries to inboxes and to the usual subjects of mirrors get no header. So a stream cannot trust another server's.</summary>
     private static bool IsNeverMarked(ReadOnlySpan<byte> subject) =>
         subject.StartsWith("_INBOX"u8) || subject.StartsWith("$JS."u8) || subject.StartsWith("_R_."u8) || subject.StartsWith("_GR_."u8);
 
     private static bool IsMarked(ReadOnlySpan<byte> headers) => !headers.IsEmpty && !HeaderBlock.Find(headers, "Bayou-Denied-Subject"u8).IsEmpty;
-
-    private static PublishedMessage With(scoped in PublishedMessage message, byte[] headers) =>
-        message with { Headers = headers, HeaderSizeDigits = DigitsOf(headers.Length), TotalSizeDigits = DigitsOf(headers.Length + message.Payload.Length) };
-
-    private static byte[] DigitsOf(int size) => Encoding.ASCII.GetBytes(size.ToString(CultureInfo.InvariantCulture));
 }

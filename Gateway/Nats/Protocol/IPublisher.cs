@@ -48,6 +48,9 @@ public interface IPublisher
 /// <summary>The subjects to which a restricted client may publish.</summary>
 public interface IPublishRights
 {
+    /// <summary>Whether the client has no permissions of its own, and is only kept from the subjects of an auth callout.</summary>
+    bool AreImposed => false;
+
     /// <summary>Whether the client may publish to a subject. Called only by the client's read loop.</summary>
     bool AllowPublish(ReadOnlySpan<byte> subject);
 

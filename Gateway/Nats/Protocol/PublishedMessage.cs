@@ -1,4 +1,6 @@
+using System.Globalization;
 using System.Runtime.CompilerServices;
+using System.Text;
 using Bayou.Grains.Shared.Headers;
 
 namespace Bayou.Gateway.Protocol;
@@ -93,6 +95,12 @@ public readonly ref struct PublishedMessage
         HeaderSizeDigits = HeaderSizeDigits,
         TotalSizeDigits = TotalSizeDigits,
     };
+
+    /// <summary>A copy with other headers, and the sizes that follow from them.</summary>
+    internal PublishedMessage WithHeaders(ReadOnlySpan<byte> headers) =>
+        this with { Headers = headers, HeaderSizeDigits = DigitsOf(headers.Length), TotalSizeDigits = DigitsOf(headers.Length + Payload.Length) };
+
+    internal static byte[] DigitsOf(int size) => Encoding.ASCII.GetBytes(size.ToString(CultureInfo.InvariantCulture));
 
     /// <summary>A copy with the size digits set, for messages whose sizes the server formats because no publisher wrote them.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

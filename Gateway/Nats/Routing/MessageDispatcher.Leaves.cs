@@ -29,8 +29,8 @@ internal sealed partial class MessageDispatcher
         }
 
         // The whole size is also the plain one, since that is used only for a message without headers.
-        var size = DigitsOf(unmeasured.Headers.Length + unmeasured.Payload.Length);
-        var message = unmeasured.WithSizes(DigitsOf(unmeasured.Headers.Length), size);
+        var size = PublishedMessage.DigitsOf(unmeasured.Headers.Length + unmeasured.Payload.Length);
+        var message = unmeasured.WithSizes(PublishedMessage.DigitsOf(unmeasured.Headers.Length), size);
         var isQueued = isWanted && TryAppend(hub, origin: default, message, _targets.Count > 0 ? _targets.QueueGroups(0) : default, size);
         _targets.Clear();
         if (isQueued)
@@ -109,9 +109,6 @@ internal sealed partial class MessageDispatcher
         return true;
     }
 
-    private static PublishedMessage Without(scoped in PublishedMessage message, string header)
-    {
-        var headers = HeaderBlock.Rewrite(message.Headers, "", header);
-        return (message with { Headers = headers }).WithSizes(DigitsOf(headers.Length), DigitsOf(headers.Length + message.Payload.Length));
-    }
+    private static PublishedMessage Without(scoped in PublishedMessage message, string header) =>
+        message.WithHeaders(HeaderBlock.Rewrite(message.Headers, "", header));
 }

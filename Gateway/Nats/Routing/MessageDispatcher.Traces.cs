@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Bayou.Gateway.Protocol;
 using Bayou.Grains.Shared.Headers;
@@ -29,10 +28,8 @@ internal sealed partial class MessageDispatcher
     /// <summary>Publishes a trace's event in the account that the dispatcher is in.</summary>
     public void Report(string destination, byte[] report) => Dispatch(new PublishedMessage
     {
-        Subject = Encoding.UTF8.GetBytes(destination), Payload = report, TotalSizeDigits = DigitsOf(report.Length),
+        Subject = Encoding.UTF8.GetBytes(destination), Payload = report, TotalSizeDigits = PublishedMessage.DigitsOf(report.Length),
     });
-
-    private static byte[] DigitsOf(int size) => Encoding.ASCII.GetBytes(size.ToString(CultureInfo.InvariantCulture));
 
     private bool DeliverTraced(ClientSubscription subscription, in PublishedMessage message, ReadOnlySpan<byte> plainSizeDigits, ref Tally tally)
     {
@@ -101,8 +98,8 @@ internal sealed partial class MessageDispatcher
         }
 
         var headers = hop is null ? message.Headers : HeaderBlock.Rewrite(message.Headers, HeaderBlock.Line("Nats-Trace-Hop", hop), "Nats-Trace-Hop:");
-        var copy = (message with { Headers = headers }).WithSizes(DigitsOf(headers.Length), DigitsOf(headers.Length + message.Payload.Length));
-        Relay<Untraced>(peer, origin, copy, queueGroups, DigitsOf(message.Payload.Length), ref tally);
+        var copy = message.WithHeaders(headers);
+        Relay<Untraced>(peer, origin, copy, queueGroups, PublishedMessage.DigitsOf(message.Payload.Length), ref tally);
         trace.OnRelayed(peer, hop, error: null);
     }
 

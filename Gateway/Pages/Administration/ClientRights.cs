@@ -32,7 +32,7 @@ internal sealed class ClientRights(AccountTable accounts, CurrentSettings settin
         }
 
         var right = operation.Users ?? throw new RequestRefusedException(StatusCodes.Status403Forbidden, AdministratorsOnly);
-        var request = right.Admit((IAccountRequest)RequestText.Read(operation, text), new UserAccount(details.Account), client.Rights);
+        var request = right.Admit((IAccountRequest)RequestText.Read(operation, text), new UserAccount(details.Account), OwnRightsOf(client));
         if (request is StreamRequest change)
         {
             request = change with { Grant = (client as Connection)?.Granted?.ToPublishGrant() };
@@ -47,7 +47,7 @@ internal sealed class ClientRights(AccountTable accounts, CurrentSettings settin
         var options = settings.Options;
         if (details.Account != AccountNames.Global)
         {
-            return client.Rights is null && details.Account == accounts.System.Name;
+            return OwnRightsOf(client) is null && details.Account == accounts.System.Name;
         }
 
         // Other users of an account can listen to its answers, so those about tenants go to the system account alone.
@@ -57,9 +57,11 @@ internal sealed class ClientRights(AccountTable accounts, CurrentSettings settin
             : details.Address is { } address && IPAddress.IsLoopback(address));
     }
 
+    private static IPublishRights? OwnRightsOf(IPublisher client) => client.Rights is { AreImposed: false } rights ? rights : null;
+
     /// <summary>Whether the client may have got in without the credentials of <c>authorization</c>: by those of its port, or by an auth callout.</summary>
     private static bool HasOtherLogin(ConnectOptions client) => client.IsWebSocket || client.MqttClient is not null || client.IsOfCallout;
 
-    private bool IsOwner(IPublisher client, ClientDetails details) => client.Rights is null && details.Account == AccountNames.Global
+    private bool IsOwner(IPublisher client, ClientDetails details) => OwnRightsOf(client) is null && details.Account == AccountNames.Global
         && accounts.Own.All(account => account == accounts.Global || account == accounts.System);
 }

@@ -23,8 +23,6 @@ internal sealed partial class PeerAnnouncer(
     : IRouteInfoExtension
 {
     private const string StartedKey = "started";
-    private const string EncryptionKey = "encryption";
-    private const string PreviousKey = "previous_encryption";
     private const int AllUses = (1 << (int)PortUse.Link) | (1 << (int)PortUse.Silo) | (1 << (int)PortUse.Gateway);
 
     private readonly long _started = identity.Start.Utc.ToUnixTimeMilliseconds();
@@ -66,8 +64,8 @@ internal sealed partial class PeerAnnouncer(
         description[PeerDescription.LocksKey] = authenticator.LocksOwnPorts ? own : 0;
         description[PeerDescription.FormedKey] = replicas.Cluster.ToString("N");
         description[PeerDescription.EmptyKey] = replicas.IsEmpty ? 1 : 0;
-        description[EncryptionKey] = _fingerprint;
-        description[PreviousKey] = _previous;
+        description[PeerDescription.EncryptionKey] = _fingerprint;
+        description[PeerDescription.PreviousKey] = _previous;
         if (options.Takeover.IsDone)
         {
             description[PeerDescription.TakenOverKey] = 1;
@@ -122,7 +120,7 @@ internal sealed partial class PeerAnnouncer(
         {
             OnDouble(peer, announced);
         }
-        else if (announced.Encryption != _fingerprint && !IsChanging(announced, PeerDescription.TextOf(description, PreviousKey)))
+        else if (announced.Encryption != _fingerprint && !IsChanging(announced, PeerDescription.TextOf(description, PeerDescription.PreviousKey)))
         {
             OnOtherKey(peer, announced);
         }
@@ -236,7 +234,8 @@ internal sealed partial class PeerAnnouncer(
         public static Announcement? TryRead(JsonElement description, string nameKey) =>
             PeerDescription.TextOf(description, nameKey) is { Length: > 0 } node
                 ? new Announcement(
-                    node, FormedOf(description), PeerDescription.NumberOf(description, StartedKey), PeerDescription.TextOf(description, EncryptionKey) ?? "")
+                    node, FormedOf(description), PeerDescription.NumberOf(description, StartedKey),
+                    PeerDescription.TextOf(description, PeerDescription.EncryptionKey) ?? "")
                 : null;
 
         private static Guid FormedOf(JsonElement description) =>

@@ -55,6 +55,12 @@ internal static class PeerDescription
     /// <summary>Whether the server's cluster has taken over those files.</summary>
     public const string TakenOverKey = "taken_over";
 
+    /// <summary>Fingerprints of the server's encryption key and of its previous one; empty for none.</summary>
+    public const string EncryptionKey = "encryption";
+
+    /// <inheritdoc cref="EncryptionKey"/>
+    public const string PreviousKey = "previous_encryption";
+
     /// <summary>The id of the cluster that the server belongs to; all zeros until it has one.</summary>
     public const string FormedKey = "formed";
 

@@ -25,8 +25,21 @@ internal sealed class ConfigFiles
         return new ConfigFiles(nats, areOne ? nats : Parse(streamingPath, context, report));
     }
 
+    /// <summary>
+    /// The variables of a nats-server's file that have the name of a streaming setting, such as <c>DIR</c> or <c>ID</c>. Empty if the file has any other
+    /// such setting, since NATS Streaming obeys them.
+    /// </summary>
+    public IReadOnlyList<ConfigEntry> FindNamesakes() =>
+        _nats is not null && ReferenceEquals(_nats, _streaming) && !HasBlock(_nats)
+            && FindOfStreaming(_nats, RootSchema.Root, RootSchema.Shared).ToList() is var found && found.TrueForAll(static entry => entry.IsUsedAsVariable)
+            ? found
+            : [];
+
     /// <summary>Applies the files' settings to the options.</summary>
-    public ServerOptions Apply(ServerOptions options, SchemaReader reader)
+    /// <param name="options">The options so far.</param>
+    /// <param name="reader">Reads the files.</param>
+    /// <param name="isOfNatsAlone">Whether one file without a <c>streaming</c> block has no streaming settings.</param>
+    public ServerOptions Apply(ServerOptions options, SchemaReader reader, bool isOfNatsAlone = false)
     {
         if (_nats is null || _streaming is null)
         {
@@ -35,7 +48,7 @@ internal sealed class ConfigFiles
 
         if (ReferenceEquals(_nats, _streaming))
         {
-            return reader.Read(HasBlock(_nats) ? RootSchema.Root : RootSchema.Shared, _nats, options);
+            return reader.Read(isOfNatsAlone || HasBlock(_nats) ? RootSchema.Root : RootSchema.Shared, _nats, options);
         }
 
         options = reader.Read(RootSchema.Root, Except(_nats, RootSchema.Streaming, reader.Report), options);
@@ -48,6 +61,15 @@ internal sealed class ConfigFiles
     }
 
     private static bool HasBlock(ConfigMap map) => map.FindIgnoringCase(RootSchema.Streaming) is not null;
+
+    private static IEnumerable<ConfigEntry> FindOfStreaming(ConfigMap map, IOptionNames nats, IOptionNames shared) => map.Entries.SelectMany(entry =>
+        (nats.FindName(entry.Key), shared.FindName(entry.Key)) switch
+        {
+            (null, not null) => [entry],
+            ({ Children: { } own }, { Children: { } both }) when OptionValue.Typed(entry.Value) is ConfigMap block =>
+                block.Entries.Where(inner => own.FindName(inner.Key) is null && both.FindName(inner.Key) is not null),
+            _ => [],
+        });
 
     /// <summary>Leaves out the block that the other file provides, and warns the operator that it is ignored.</summary>
     private static ConfigMap Except(ConfigMap map, string key, ConfigReport report) =>

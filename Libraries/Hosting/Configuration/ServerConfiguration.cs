@@ -5,6 +5,7 @@ using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration.CommandLine;
 using Bayou.Hosting.Configuration.Schema;
+using Bayou.Hosting.Stores;
 using Microsoft.Extensions.Configuration;
 
 namespace Bayou.Hosting.Configuration;
@@ -89,11 +90,17 @@ internal static class ServerConfiguration
         var natsPath = NonEmpty(arguments.ValueOf(FlagTable.Config));
         var streamingPath = NonEmpty(arguments.ValueOf(FlagTable.StreamingConfig));
         var files = ConfigFiles.Read(natsPath, streamingPath, environment.ReadContext, report);
-        var reader = new SchemaReader(report, environment);
-        var options = new ServerOptions { ConfigFile = natsPath ?? streamingPath, StreamingConfigFile = streamingPath ?? natsPath };
-        options = files.Apply(options, reader);
-        options = HostLayers.Apply(options, reader, environment);
-        options = reader.Read(RootSchema.Root, arguments.Settings, options);
+        var namesakes = streamingPath is null ? files.FindNamesakes() : [];
+        var trial = new ConfigReport();
+        var isOfNatsAlone = namesakes.Count > 0 && !HasReleasedStore(ReadLayers(trial, isOfNatsAlone: false), trial, environment);
+        foreach (var entry in namesakes)
+        {
+            report.AddWarning(entry.Location, isOfNatsAlone
+                ? $"{entry.Key} counts only as a variable. To have the streaming setting of that name too, write it into a streaming block"
+                : $"{entry.Key} is a variable, and also counts as a streaming setting, since an earlier release has made the store with it");
+        }
+
+        var options = ReadLayers(report, isOfNatsAlone);
         foreach (var flag in arguments.WithoutSetting)
         {
             report.AddWithoutEffect(new Language.SourceLocation("command line"), flag);
@@ -155,6 +162,23 @@ internal static class ServerConfiguration
         {
             return Refused([exception.Message]);
         }
+
+        ServerOptions ReadLayers(ConfigReport findings, bool isOfNatsAlone)
+        {
+            var reader = new SchemaReader(findings, environment);
+            var named = new ServerOptions { ConfigFile = natsPath ?? streamingPath, StreamingConfigFile = streamingPath ?? natsPath };
+            return reader.Read(RootSchema.Root, arguments.Settings, HostLayers.Apply(files.Apply(named, reader, isOfNatsAlone), reader, environment));
+        }
+    }
+
+    /// <summary>Whether these options may lead to the store of a release up to 0.4.0, which has obeyed variables as streaming settings.</summary>
+    private static bool HasReleasedStore(ServerOptions options, ConfigReport report, ConfigurationEnvironment environment)
+    {
+        var (directory, former) = FindDirectories(options, report);
+        return report.Errors.Count == 0 && (options.Streaming.Store == StoreKind.Sql || IsReleased(directory) || (former is not null && IsReleased(former)));
+
+        bool IsReleased(string store) =>
+            environment.HasFile(Path.Combine(store, StagedStore.IdentityFiles + "a")) && !environment.HasFile(Path.Combine(store, CreationNote.Name));
     }
 
     private static LoadResult Refused(List<string> errors) =>
@@ -310,7 +334,7 @@ internal static class ServerConfiguration
     private static bool NamesDirectory(ConfigReport report) =>
         report.LocationOf("streaming.dir") != Language.SourceLocation.None || report.LocationOf("dir") != Language.SourceLocation.None;
 
-    /// <summary>Finds what nats-server refuses, in a test of its configuration or later. Released servers start with it, so a start only warns.</summary>
+    /// <summary>Finds what nats-server refuses, or would serve more safely. Released servers start with it, so a start only warns.</summary>
     private static void CheckOddities(ServerOptions options, ConfigFiles files, Action<Language.SourceLocation, string> complain, ConfigReport report)
     {
         if (files.AreEmpty)
@@ -321,6 +345,11 @@ internal static class ServerConfiguration
         if (options.Gateway.ServerName is { } name && name.Any(char.IsWhiteSpace))
         {
             complain(report.LocationOf("server_name"), "server_name must not contain spaces or line breaks");
+        }
+
+        if (options is { Role: ServerRole.Server, Streaming.Store: StoreKind.Memory, Gateway.JetStream: { IsEnabled: true, StoreDirectory: { } unused } })
+        {
+            complain(Language.SourceLocation.None, $"the store is MEMORY, so streams are not kept in {unused}, and end with the server: use the store FILE");
         }
 
         // nats-server asks for a login here. Doing so would shut out all clients of a file that earlier releases serve, since it has no user for them.

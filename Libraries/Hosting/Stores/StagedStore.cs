@@ -18,7 +18,7 @@ internal sealed class StagedStore : IImportTarget
     private const string Restoring = "restore.partial";
 
     /// <summary>The files by which a directory counts as a store. They move last.</summary>
-    private const string IdentityFiles = "IDENT.";
+    public const string IdentityFiles = "IDENT.";
 
     private readonly string _directory;
     private readonly RealDisk _disk;

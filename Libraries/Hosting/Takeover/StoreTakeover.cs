@@ -20,6 +20,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
     private readonly TimeProvider _time = TimeProvider.System;
     private readonly HashSet<string> _problems = new(StringComparer.Ordinal);
     private bool _lacksServers;
+    private bool _isOfCluster;
 
     /// <summary>The free bytes on the disks of the servers that join afterwards, by their names.</summary>
     public IReadOnlyDictionary<string, long> LenderRoom { get; init; } = new Dictionary<string, long>(StringComparer.Ordinal);
@@ -93,9 +94,13 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
             ReportLosses(tallies);
             RequireNoProblems();
-            if (target is StagedStore staged)
+            if (target is StagedStore staged && _isOfCluster)
             {
                 TakeoverNote.Write(staged.Folder, local[0], awaited: Guid.Empty, local.Skip(1));
+            }
+            else if (target is StagedStore alone)
+            {
+                TakeoverNote.WriteAlone(alone.Folder, local[0]);
             }
         });
         Tell(tallies, isDryRun: false);
@@ -177,6 +182,7 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
             return only.ReadStreams();
         }
 
+        _isOfCluster = true;
         var cluster = new NatsCluster(servers, Map, Report, log.Warn)
         {
             Region = Region,

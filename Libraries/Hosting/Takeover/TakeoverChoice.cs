@@ -33,7 +33,7 @@ internal static class TakeoverChoice
             return null;
         }
 
-        if (isNew && !namesDirectory && Path.GetFullPath(Path.Combine(source, "jetstream")) is var inner && IsElsewhere(inner))
+        if (isNew && !namesDirectory && Path.GetFullPath(Path.Combine(source, LocalFiles.Folder)) is var inner && IsElsewhere(inner))
         {
             throw new IOException(
                 $"{inner} is a volume of its own, or leads elsewhere, and a new store would lie beside it, where it may not last. To keep it on that volume, "

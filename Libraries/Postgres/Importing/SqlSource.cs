@@ -106,10 +106,7 @@ internal static partial class SqlSource
     private static string FromPairs(IEnumerable<(string Key, string Value)> pairs, SslMode unlessSaid)
     {
         var settings = new NpgsqlConnectionStringBuilder { Host = "localhost", SslMode = unlessSaid };
-
-        // Bayou's own store follows Npgsql's rules instead, which its existing configurations rely on.
-        var isOldDriver = unlessSaid == SslMode.Require;
-        if (isOldDriver && Environment.GetEnvironmentVariable("PGSSLMODE") is { Length: > 0 } mode)
+        if (Environment.GetEnvironmentVariable("PGSSLMODE") is { Length: > 0 } mode)
         {
             settings.SslMode = ModeOf(mode);
         }
@@ -125,11 +122,7 @@ internal static partial class SqlSource
             }
         }
 
-        if (isOldDriver)
-        {
-            SettleEncryption(settings);
-        }
-
+        SettleEncryption(settings);
         return settings.ConnectionString;
     }
 

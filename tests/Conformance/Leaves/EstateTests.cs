@@ -279,6 +279,24 @@ public sealed class EstateTests(Estate estate) : IClassFixture<Estate>
         Assert.DoesNotContain("root", request.Headers, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("Nats-Request-Info: {\"acc\":\"ASKS\",\"user\":\"ann\"}", "{\"acc\":\"HELPS\",\"user\":\"ann\"}")]
+    [InlineData("Nats-Request-Info: {\"acc\":\"HELPS\",\"ACC\":\"ASKS\"}\r\nnats-request-info: {\"acc\":\"ASKS\"}", "{\"acc\":\"HELPS\"}")]
+    [InlineData("NATS-REQUEST-INFO : {\"acc\":\"ASKS\"}", "{\"acc\":\"HELPS\"}")]
+    [InlineData("Nats-Request-Info: {\"acc\":\"ASKS\",\"acc\":\"ASKS\"", "{\"acc\":\"HELPS\"}")]
+    public async Task A_leaf_in_the_account_of_a_service_cannot_pose_as_an_importer(string given, string info)
+    {
+        var headers = $"NATS/1.0\r\nA: b\r\n{given}\r\n\r\n";
+        var helper = await estate.Hub.ConnectAsync("HELPS");
+        var desk = helper.Subscribe("counter." + _name);
+        await helper.RoundTripAsync();
+        using var leaf = await LogInAsync("HELPS");
+
+        await leaf.RoundTripAsync($"HMSG {desk.Subject} inbox {headers.Length} {headers.Length}\r\n{headers}\r\n");
+
+        Assert.Equal($"NATS/1.0\r\nA: b\r\nNats-Request-Info: {info}\r\n\r\n", (await desk.NextAsync()).Headers);
+    }
+
     [Fact]
     public async Task The_system_account_of_a_leaf_hears_when_its_connection_ends_and_is_back()
     {

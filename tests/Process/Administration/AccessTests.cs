@@ -32,6 +32,18 @@ public sealed class AccessTests(TestCertificates certificates) : IClassFixture<T
     private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
 
     [Fact]
+    public async Task Administrator_stays_one_in_the_account_of_an_auth_callout()
+    {
+        using var directory = new TemporaryDirectory();
+        using var issuer = new TestUserKey(NATS.NKeys.PrefixByte.Account);
+        await using var server = await StartAsync(
+            directory, $"{Users}\nauthorization {{ auth_callout {{ issuer: {issuer.Public}, account: SYS, auth_users: [ admin ] }} }}");
+        await using var admin = await NatsConnection.ConnectAsync(server.Port, user: "admin");
+
+        await AskAsync(admin, "cluster", "", 200);
+    }
+
+    [Fact]
     public async Task Account_that_was_removed_and_put_back_serves_each_request_once()
     {
         using var directory = new TemporaryDirectory();

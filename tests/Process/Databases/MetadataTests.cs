@@ -65,6 +65,29 @@ public sealed class MetadataTests
         Assert.Equal(2UL, (await (await client.SubscribeAsync("orders", static request => request.DurableName = "d")).NextAsync()).Sequence);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Session_does_not_return_when_the_sessions_are_kept_at_their_former_place_again(bool beginsInDatabase)
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf") };
+        await using var first = await StartAsync(launch, "data", beginsInDatabase ? database : null);
+        await using var before = await NatsConnection.ConnectAsync(first.Port);
+        var old = await StanClient.ConnectAsync(before);
+        await old.SubscribeAsync("orders");
+        await first.KillAsync();
+        await using var second = await StartAsync(launch, "data", beginsInDatabase ? null : database);
+        await second.KillAsync();
+
+        await using var third = await StartAsync(launch, "data", beginsInDatabase ? database : null);
+        await using var after = await NatsConnection.ConnectAsync(third.Port);
+        var ack = await (await StanClient.ConnectAsync(after)).SendAsync(old.NewMessage("orders", "x"u8));
+        Assert.Equal("stan: invalid publish request", ack.Error);
+    }
+
     /// <summary>Its subscriptions are not in a restored or an empty directory, and the client would wait for messages for ever.</summary>
     [Theory]
     [InlineData("data", true)]

@@ -386,6 +386,33 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         await back.ExpectAsync("OUT", "1 2 3");
     }
 
+    [Fact]
+    public async Task Source_that_has_copied_on_both_servers_goes_back_only_where_it_copies_nothing_again()
+    {
+        var old = await _servers.StartAsync(NatsServer, "");
+        var there = await _servers.ConnectAsync(old);
+        await FillAsync(there, "IN", "", 1, 2);
+        await there.PutCopyAsync("OUT", "\"sources\":[{\"name\":\"IN\"}],");
+        await there.ExpectAsync("OUT", "1 2");
+        var server = await _servers.StartAsync(BayouServer, MirrorOf("", old));
+        var here = await _servers.ConnectAsync(server);
+        await ExpectEqualAsync(there, here, "IN", "OUT");
+        Assert.Equal(0, (await MirrorAsync(server, "finish")).ExitCode);
+        await here.PublishAsync("IN.x", "3");
+        await here.ExpectAsync("OUT", "1 2 3");
+
+        var again = await _servers.StartAsync(NatsServer, "");
+        var (exitCode, output) = await CopyAsync(server, again);
+
+        Assert.Equal((Site.IsNats29 ? 1 : 0, Site.IsNats29), (exitCode, output.Contains("again by name: OUT\n", StringComparison.Ordinal)));
+        if (!Site.IsNats29)
+        {
+            var back = await _servers.ConnectAsync(again);
+            await back.PublishAsync("IN.x", "4");
+            await back.ExpectAsync("OUT", "1 2 3 4");
+        }
+    }
+
     /// <summary>nats-server does not restore the position of a consumer with memory storage.</summary>
     [Fact]
     public async Task Way_back_fails_for_a_stream_whose_consumer_would_pass_over_messages()

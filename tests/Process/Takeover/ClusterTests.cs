@@ -144,6 +144,27 @@ public sealed class ClusterTests : IAsyncDisposable
             streams.Select(static stream => $"{stream.GetProperty("config").GetProperty("name")} {stream.GetProperty("state").Number("messages")}"));
     }
 
+    [Fact]
+    public async Task Servers_do_not_join_one_that_has_taken_over_only_its_own_files()
+    {
+        Configure();
+        var nats = await StartNatsServersAsync();
+        await using (var client = await NatsConnection.ConnectAsync(Sites[0].Port))
+        {
+            await FillOneOnEachAsync(client);
+        }
+
+        await Task.WhenAll(nats.Select(static server => server.InterruptAsync()));
+        Directory.Delete(Path.Combine(Sites[0].Store, "jetstream", "$SYS"), recursive: true);
+        var first = await _fleet.KeepAsync(Task.FromResult(Sites[0].BeginBayou()));
+        await first.WaitForLogAsync("Took over 1 streams");
+
+        var second = await _fleet.KeepAsync(Task.FromResult(Sites[1].BeginBayou()));
+        await await Task.WhenAny(second.ExitAsync(), second.WaitForLogAsync("This server joins it"));
+        Assert.Contains("a cluster of Bayou that has other streams", second.Log, StringComparison.Ordinal);
+        Assert.Equal(1, await second.ExitAsync());
+    }
+
     public ValueTask DisposeAsync() => _fleet.DisposeAsync();
 
     /// <summary>First waits until each stream and consumer has a leader, and so many followers that are current.</summary>

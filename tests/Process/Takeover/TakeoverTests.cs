@@ -42,6 +42,25 @@ public sealed class TakeoverTests
 
     [Fact]
     [Trait("Stage", "extended")]
+    public async Task Damaged_key_file_of_one_stream_can_be_skipped_and_a_wrong_key_cannot()
+    {
+        using var site = new Site("key: \"the first secret\"");
+        await using (var nats = await FillAsync(site, count: 3))
+        {
+            await using var client = await NatsConnection.ConnectAsync(site.Port);
+            await client.CreateStreamAsync("BROKEN");
+        }
+
+        await File.WriteAllBytesAsync(site.FileOf("BROKEN", "meta.key"), new byte[72], TestContext.Current.CancellationToken);
+        Assert.Equal(1, (await ImportAsync(site, "--dry-run")).ExitCode);
+        Assert.Contains("Stream $G > ORDERS: 3 messages", (await ImportAsync(site, "--dry-run", "--skip-damaged")).Output, StringComparison.Ordinal);
+
+        site.Configure("key: \"another secret\"");
+        Assert.Contains("is encrypted with another key", (await ImportAsync(site, "--dry-run", "--skip-damaged")).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
     public async Task Ack_floor_stays_before_a_delivery_that_later_acks_have_passed()
     {
         using var site = new Site();

@@ -75,6 +75,16 @@ public sealed class SqlSourceTests
     }
 
     [Theory]
+    [InlineData("", SslMode.Prefer)]
+    [InlineData("sslmode=require", SslMode.VerifyCA)]
+    public void OwnStore_IsHeldToARootCertificateToo(string settings, SslMode mode)
+    {
+        using var certificates = new TestCertificates();
+        var built = SqlSource.ToConnectionString($"user=stan {settings} sslrootcert={certificates.CaFile}", SslMode.Prefer);
+        Assert.Equal(mode, new NpgsqlConnectionStringBuilder(built).SslMode);
+    }
+
+    [Theory]
     [InlineData("sslmode=verify-ca sslrootcert=/missing.crt", "/missing.crt")]
     [InlineData("sslmode=always", "verify-full, not \"always\"")]
     public void EncryptionThatCannotBe_IsRefusedWithTheReason(string settings, string reason)

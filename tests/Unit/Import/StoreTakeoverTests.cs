@@ -259,6 +259,7 @@ public sealed class StoreTakeoverTests : IDisposable
         }
 
         Assert.All(saved, files => Assert.True(TakeoverNote.Matches(_directory.File("new"), files)));
+        Assert.True(TakeoverNote.IsOfCluster(_directory.File("new")));
     }
 
     [Fact]

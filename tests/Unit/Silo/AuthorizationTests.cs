@@ -38,6 +38,10 @@ public sealed class AuthorizationTests
             gateway.Users.Select(Describe));
     }
 
+    [Fact]
+    public void AccountWithAnEmptyListOfUsers_HasNone() =>
+        Assert.Equal("b", Assert.Single(Options("accounts { A { users: [] }, B { users: [ { user: b, password: b } ] } }").Gateway.Users).Name);
+
     [Theory]
     [InlineData("allow_responses: false", "")]
     [InlineData("allow_responses: {}", "resp 1 00:02:00")]

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
 using Bayou.Gateway.Stan;
@@ -13,6 +14,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Messaging;
+using Orleans.Metadata;
 using Xunit;
 
 namespace Bayou.Unit.Silo;
@@ -55,6 +57,19 @@ public sealed class GatewayHostTests
         Assert.Equal(HealthStatus.Unhealthy, report.Entries[nameof(ReadinessCheck)].Status);
     }
 
+    [Fact]
+    public async Task GrainTypes_StayKnownWhenTheLastSiloNamesNone()
+    {
+        var manifests = new Manifests();
+        await using var gateway = Build(services => services.AddSingleton<IClusterManifestProvider>(manifests));
+        var resolver = gateway.Services.GetRequiredService<GrainInterfaceTypeToGrainTypeResolver>();
+        Assert.Equal(Manifests.Grain, resolver.GetGrainType(Manifests.Interface));
+
+        manifests.HasSilo = false;
+
+        Assert.Equal(Manifests.Grain, resolver.GetGrainType(Manifests.Interface));
+    }
+
     private static WebApplication Build(Action<IServiceCollection> add)
     {
         var loaded = Loading.LoadText("""
@@ -79,5 +94,30 @@ public sealed class GatewayHostTests
         public Task InitializeGatewayListProvider() => Task.CompletedTask;
 
         public Task<IList<Uri>> GetGateways() => Task.FromResult<IList<Uri>>([address.ToGatewayUri()]);
+    }
+
+    private sealed class Manifests : IClusterManifestProvider
+    {
+        public static readonly GrainType Grain = GrainType.Create("grain");
+        public static readonly GrainInterfaceType Interface = GrainInterfaceType.Create("interface");
+
+        public bool HasSilo { get; set; } = true;
+
+        public ClusterManifest Current
+        {
+            get
+            {
+                var silos = ImmutableDictionary<SiloAddress, GrainManifest>.Empty.Add(SiloAddress.New(IPAddress.Loopback, 0, 0), LocalGrainManifest);
+                var properties = ImmutableDictionary.Create<string, string>(StringComparer.Ordinal)
+                    .Add(WellKnownGrainTypeProperties.ImplementedInterfacePrefix + "0", Interface.ToString());
+                var ofSilo = new GrainManifest(LocalGrainManifest.Grains.Add(Grain, new GrainProperties(properties)), LocalGrainManifest.Interfaces);
+                return HasSilo ? new(new(1, 1), silos.Add(SiloAddress.New(IPAddress.Loopback, 1, 1), ofSilo)) : new(new(2, 2), silos);
+            }
+        }
+
+        public IAsyncEnumerable<ClusterManifest> Updates => AsyncEnumerable.Empty<ClusterManifest>();
+
+        public GrainManifest LocalGrainManifest { get; } =
+            new(ImmutableDictionary<GrainType, GrainProperties>.Empty, ImmutableDictionary<GrainInterfaceType, GrainInterfaceProperties>.Empty);
     }
 }

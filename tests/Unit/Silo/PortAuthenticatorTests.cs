@@ -129,7 +129,8 @@ public sealed class PortAuthenticatorTests : IAsyncDisposable
     {
         var (time, streaming, addresses) = (new FakeTimeProvider(), new StreamingOptions(), new SiloAddresses());
         await using var links = new LinkedChannels(new LinkOptions { ClusterId = streaming.ClusterId, Name = "g" }, time, NullLogger<LinkedChannels>.Instance);
-        IRouteInfoExtension gateway = new SiloFinder(streaming, links, addresses, NewPortAuthenticator(user: null, time));
+        IRouteInfoExtension gateway = new SiloFinder(
+            streaming, links, addresses, NewPortAuthenticator(user: null, time), new SiloKeys(NullLogger<SiloKeys>.Instance));
         _port.Start(caller => _ = HoldAsync(caller));
         var peer = new RoutePeer("honest", "honest", _port.Endpoint.Address) { Proof = "secret" };
         Assert.True(gateway.IssuesTickets);

@@ -38,6 +38,14 @@ public sealed class StoreChoiceTests : IDisposable
 
     public void Dispose() => _directory.Dispose();
 
+    [Fact]
+    public void StoreInMemory_BesideADirectoryForStreams_FailsTheTestAndWarnsAtAStart()
+    {
+        const string Complaint = "streams are not kept in d";
+        Assert.Contains(Complaint, Assert.Single(Errors(LoadText("jetstream { store_dir: d }", "-st", "memory", "-t"))), StringComparison.Ordinal);
+        Assert.Contains(Complaint, Assert.Single(LoadText("jetstream { store_dir: d }", "-st", "memory").Warnings), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("jetstream { store_dir: d }", "d", "bayou-data")]
     [InlineData("jetstream { store_dir: d }, streaming { dir: bayou-data }", "bayou-data", "d")]

@@ -142,6 +142,13 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
             HeaderSizeDigits = command.HeaderSizeDigits,
             TotalSizeDigits = command.TotalSizeDigits,
         };
+
+        // JetStream takes another account in this header for a reason to allow less, so there it stays.
+        if (leaf.Login is not null && RequestInfo.MayBeIn(message.Headers) && !subject.StartsWith("$JS."u8) && leaf.Account != session.Services.Accounts.System)
+        {
+            message = message.WithHeaders(RequestInfo.Bind(message.Headers, leaf.Account.Name));
+        }
+
         if (DeniedSubjects.NeedsMark(message))
         {
             message = DeniedSubjects.Mark(message);

@@ -26,7 +26,8 @@ internal readonly struct RouteCommands(RouteSession session) : IRouteCommandHand
             return error;
         }
 
-        return session.TryAuthenticate(connect) ? session.Mesh.OnConnect(Route, connect) : ProtocolError.AuthorizationViolation;
+        var verdict = session.Authenticate(connect);
+        return verdict == ProtocolError.None ? session.Mesh.OnConnect(Route, connect) : verdict;
     }
 
     public ProtocolError OnInfo(ReadOnlySpan<byte> json)

@@ -33,6 +33,9 @@ public sealed class RouteConnection : Peer
     /// <summary>The CONNECT of the server that dialed, which a reload checks again; null if there was none.</summary>
     internal RouteConnect? Login { get; set; }
 
+    /// <summary>The cluster's options by which <see cref="Login"/> was accepted.</summary>
+    internal ClusterOptions? AcceptedUnder { get; set; }
+
     /// <summary>Whether a reload has ended the route's login. The route is closing, and must not be told the new ticket meanwhile.</summary>
     internal bool IsShutOut { get; set; }
 

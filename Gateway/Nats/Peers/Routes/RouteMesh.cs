@@ -230,7 +230,7 @@ public sealed partial class RouteMesh : IClusterName
                 ReplaceUrls(options.NoAdvertise ? route.Remote : null, options.NoAdvertise ? null : route.Remote);
             }
 
-            if (!route.IsSolicited && !RouteAuthenticator.Accepts(options, route.Login ?? new RouteConnect()))
+            if (HasEndedLogin(route, options))
             {
                 route.IsShutOut = true;
                 Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
@@ -511,7 +511,7 @@ public sealed partial class RouteMesh : IClusterName
 
         // A reload may have ended the login since the CONNECT, while this was not yet one of the routes that it checks.
         var (checkedOptions, checkedTls) = (_options, _tls);
-        if (HasEndedLogin(route))
+        if (HasEndedLogin(route, checkedOptions))
         {
             return Reject(route, "Authorization Violation", ClosedReason.AuthenticationFailure);
         }
@@ -544,7 +544,7 @@ public sealed partial class RouteMesh : IClusterName
 
             // A reload since the checks above has not seen this route either.
             var isReloaded = !ReferenceEquals(checkedOptions, _options) || checkedTls != _tls;
-            verdict = isReloaded && (HasEndedLogin(route) || HasLostTrust(route)) ? null : _table.Admit(route, out other);
+            verdict = isReloaded && (HasEndedLogin(route, _options) || HasLostTrust(route)) ? null : _table.Admit(route, out other);
             if (verdict == RouteVerdict.Registered)
             {
                 Join(route, other);
@@ -646,7 +646,9 @@ public sealed partial class RouteMesh : IClusterName
         replaced.Subscriptions.Clear();
     }
 
-    private bool HasEndedLogin(RouteConnection route) => route is { Login: { } login, IsSolicited: false } && !RouteAuthenticator.Accepts(_options, login);
+    /// <summary>Whether these options refuse a caller. One that came while no login was needed may have sent no CONNECT.</summary>
+    private static bool HasEndedLogin(RouteConnection route, ClusterOptions options) => !route.IsSolicited
+        && !ReferenceEquals(route.AcceptedUnder, options) && !RouteAuthenticator.Accepts(options, route.Login ?? new RouteConnect());
 
     /// <summary>Whether a reload since the greeting has ended the other server's certificate, or the password that it was sent.</summary>
     private bool HasLostTrust(RouteConnection route) =>

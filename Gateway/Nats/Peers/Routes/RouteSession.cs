@@ -14,6 +14,7 @@ internal sealed partial class RouteSession : IDisposable
     private readonly PeerServices _services;
     private readonly RouteAuthenticator _authenticator;
     private readonly LivenessTimer _liveness;
+    private (ClusterOptions Options, Task<bool> Verdict)? _slowCheck;
 
     public RouteSession(RouteConnection route, IConnectionTransport transport, RouteMesh mesh, RouteAuthenticator authenticator, PeerServices services)
     {
@@ -72,20 +73,31 @@ internal sealed partial class RouteSession : IDisposable
 
     public void Dispose() => _liveness.Dispose();
 
-    public bool TryAuthenticate(RouteConnect connect)
+    /// <summary>Checks a CONNECT. With a bcrypt hash it is undecided at first, and is offered again when the verdict is there.</summary>
+    public ProtocolError Authenticate(RouteConnect connect)
     {
-        Route.Login = connect;
-        IsAuthenticated = _authenticator.Accepts(connect);
-        if (IsAuthenticated)
+        var options = _authenticator.Options;
+        var verdict = _slowCheck is (var checkedUnder, { IsCompleted: true } check) && ReferenceEquals(checkedUnder, options) ? check.Result : (bool?)null;
+        _slowCheck = null;
+        if (verdict is null && RouteAuthenticator.IsSlow(options))
         {
-            _liveness.OnConnected();
-        }
-        else
-        {
-            LogAuthenticationFailed(_services.Logger, Route);
+            var pending = _services.PasswordChecks.TakeTurnAsync(() => !Route.IsClosed && RouteAuthenticator.Accepts(options, connect));
+            _slowCheck = (options, pending);
+            Reader.Suspend(Task.WhenAny(pending, Route.Closing));
+            return ProtocolError.Undecided;
         }
 
-        return IsAuthenticated;
+        Route.Login = connect;
+        IsAuthenticated = verdict ?? RouteAuthenticator.Accepts(options, connect);
+        if (!IsAuthenticated)
+        {
+            LogAuthenticationFailed(_services.Logger, Route);
+            return ProtocolError.AuthorizationViolation;
+        }
+
+        Route.AcceptedUnder = options;
+        _liveness.OnConnected();
+        return ProtocolError.None;
     }
 
     public void OnPong()
@@ -128,12 +140,12 @@ internal sealed class RouteAuthenticator(CurrentSettings settings)
 
     public TimeSpan Timeout => Options.AuthTimeout;
 
-    private ClusterOptions Options => settings.Options.Cluster!;
+    public ClusterOptions Options => settings.Options.Cluster!;
 
     /// <summary>Whether the login is valid. If certificates identify servers, the TLS handshake has already checked it.</summary>
     public static bool Accepts(ClusterOptions options, RouteConnect connect) => options.Tls is { MapUsers: true } or { ChecksKnownUrls: true }
         || options.User is not { } user || (user == connect.User && Secret.IsSame(options.Password ?? "", connect.Password ?? ""))
         || (options.OtherPassword is { } other && (other.Length == 0 || user == connect.User) && Secret.IsSame(other, connect.Password ?? ""));
 
-    public bool Accepts(RouteConnect connect) => Accepts(Options, connect);
+    public static bool IsSlow(ClusterOptions options) => Secret.IsSlow(options.Password ?? "") || Secret.IsSlow(options.OtherPassword ?? "");
 }

@@ -26,8 +26,9 @@ internal struct TracingRouteCommands<THandler>(THandler commands, ProtocolTrace 
 
     public ProtocolError OnConnect(ReadOnlySpan<byte> json)
     {
-        _isLineTraced = false;
-        return commands.OnConnect(json);
+        var verdict = commands.OnConnect(json);
+        _isLineTraced = verdict == ProtocolError.Undecided;
+        return verdict;
     }
 
     public ProtocolError OnInfo(ReadOnlySpan<byte> json)

@@ -66,8 +66,9 @@ internal sealed partial class ClusterAcceptor(ClusterServices services) : Connec
         await handshake.SendAsync(services.Description.Describe().ToLine());
         var (verb, json) = await handshake.ReadAsync(abandoned);
         var login = verb == "CONNECT" ? ClusterConnect.Read(json) : null;
-        // On the thread pool, since a bcrypt hash takes long.
-        if (login is null || !await Task.Run(() => Accepts(Peers.Options.SuperCluster, login), abandoned))
+        var options = Peers.Options.SuperCluster;
+        if (login is null
+            || !await Peers.PasswordChecks.TakeTurnAsync(() => !abandoned.IsCancellationRequested && Accepts(options, login)).WaitAsync(abandoned))
         {
             return await RefuseAsync(handshake, "Authorization Violation", "authentication error");
         }
@@ -80,7 +81,7 @@ internal sealed partial class ClusterAcceptor(ClusterServices services) : Connec
         var info = await handshake.ReadAsync(abandoned) is ("INFO", var described) ? ClusterInfo.Read(described) : null;
         var mismatch = info is null || info.Gateway != login.Gateway ? "it does not describe itself"
             : services.Description.FindMismatch(info) ?? services.Mesh.FindRefusal(login.Gateway!);
-        return mismatch is null ? (login, info!) : await RefuseAsync(
+        return mismatch is null ? (login with { AcceptedUnder = options }, info!) : await RefuseAsync(
             handshake, $"Connection to gateway {Quote(services.Mesh.Name)} rejected", $"Rejecting connection from gateway {Quote(login.Gateway!)}: {mismatch}");
 
         static string Quote(string text) => GoQuote.Quote(Encoding.UTF8.GetBytes(text));

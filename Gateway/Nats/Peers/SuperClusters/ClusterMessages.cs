@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Bayou.Gateway.Settings;
 
 namespace Bayou.Gateway.Peers.SuperClusters;
 
@@ -74,6 +75,9 @@ internal sealed record ClusterConnect
     public string? User { get; init; }
 
     public string? Pass { get; init; }
+
+    /// <summary>The options by which this server has accepted the login; never sent.</summary>
+    internal SuperClusterOptions? AcceptedUnder { get; init; }
 
     public bool TlsRequired { get; init; }
 

@@ -133,8 +133,7 @@ public sealed class SuperClusterMesh : IClusterName
         FollowConfigured();
         foreach (var connection in Connections)
         {
-            if (!IsTrusted(connection)
-                || (connection.Login is { } login && (FindRefusal(connection.Terms.Cluster) is not null || !ClusterAcceptor.Accepts(Options, login))))
+            if (IsShutOut(connection))
             {
                 connection.CloseAfterFlush(ClosedReason.WrongGateway);
             }
@@ -191,7 +190,7 @@ public sealed class SuperClusterMesh : IClusterName
         lock (_gate)
         {
             _inbound.Add(connection);
-            if (_isStopping || FindRefusal(connection.Terms.Cluster) is not null || !IsTrusted(connection))
+            if (_isStopping || IsShutOut(connection))
             {
                 connection.CloseAfterFlush(_isStopping ? ClosedReason.ServerShutdown : ClosedReason.WrongGateway);
                 return;
@@ -329,6 +328,11 @@ public sealed class SuperClusterMesh : IClusterName
             return [.. _inbound];
         }
     }
+
+    /// <summary>Whether the present settings refuse the other server. A reload can come between its login and its registration.</summary>
+    private bool IsShutOut(ClusterConnection connection) => !IsTrusted(connection) || (connection.Login is { } login
+        && (FindRefusal(connection.Terms.Cluster) is not null || (Options is var options && !ReferenceEquals(options, login.AcceptedUnder)
+            && !ClusterAcceptor.Accepts(options, login))));
 
     /// <summary>Whether the present settings of TLS accept the other server's certificate, or its lack of one.</summary>
     private bool IsTrusted(ClusterConnection connection) =>

@@ -32,7 +32,9 @@ internal sealed record ConnectionReport
     public bool? TlsFirst { get; init; }
     public string? AuthorizedUser { get; init; }
     public string? Account { get; init; }
+    public string? IssuerKey { get; init; }
     public string? NameTag => Account;
+    public IReadOnlyList<string>? Tags { get; init; }
     public string? MqttClient { get; init; }
     public long? MqttPending { get; init; }
     public UserLimitsReport? UserLimits { get; init; }
@@ -73,6 +75,8 @@ internal sealed record ConnectionReport
         TlsFirst = view.Encryption is { IsFirst: true } ? true : null,
         AuthorizedUser = withAuth ? NullIfEmpty(view.Options.Login) : null,
         Account = withAuth ? view.Account : null,
+        IssuerKey = withAuth ? view.Options.Labels?.Issuer : null,
+        Tags = withAuth && view.Options.Labels?.Tags is [_, ..] tags ? tags : null,
     };
 
     private static string? NullIfEmpty(string? text) => string.IsNullOrEmpty(text) ? null : text;

@@ -38,7 +38,7 @@ internal static class AuthorizationSchema
         new ConfigOption<Credentials>
         {
             Name = "users", Type = OptionType.Any, Children = UserSchema.Keys,
-            Apply = (c, entry, reader) => c with { Users = UserSchema.Read(entry, reader) }
+            Apply = (c, entry, reader) => c with { Users = UserSchema.ReadAtLeastOne(entry, reader) }
         }
             .Means("List of users, a block each. Excludes `user`, `password` and `token`.").Reloads("Gateway.Users", "authorization users"),
         Option.Block<Credentials>("default_permissions", PermissionSchema.Keys, ReadDefault).Or("default_permission", "permissions")

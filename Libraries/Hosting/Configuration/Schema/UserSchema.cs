@@ -38,17 +38,23 @@ internal static class UserSchema
     /// <summary>The keys of a user.</summary>
     public static IOptionNames Keys => UserKeys;
 
+    /// <summary>Reads the users of <c>authorization</c>. An empty list would open a server that looks closed.</summary>
+    public static IReadOnlyList<ConfiguredUser> ReadAtLeastOne(ConfigEntry entry, SchemaReader reader)
+    {
+        if (OptionValue.Typed(entry.Value) is ConfigArray { Items.Count: 0 })
+        {
+            reader.AddError(entry, $"{entry.Key} is an empty list: add a user, or remove the key to let everybody connect");
+        }
+
+        return Read(entry, reader);
+    }
+
     public static IReadOnlyList<ConfiguredUser> Read(ConfigEntry entry, SchemaReader reader)
     {
         if (OptionValue.Typed(entry.Value) is not ConfigArray list)
         {
             reader.AddError(entry, $"{entry.Key} must be a list of blocks, one for each user, not {entry.Value.Kind}");
             return [];
-        }
-
-        if (list.Items.Count == 0)
-        {
-            reader.AddError(entry, $"{entry.Key} is an empty list: add a user, or remove the key to let everybody connect");
         }
 
         var users = new Dictionary<string, ConfiguredUser>(StringComparer.Ordinal);

@@ -29,6 +29,27 @@ public sealed class ClientAuthenticatorsTests
         Assert.Equal(isLetIn, found?.IsTrue() ?? false);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void UserWhoseCertificateComesOverAWebSocket_IsRefusedByItsNameAlone(bool isLeaf)
+    {
+        var mapped = new TlsOptions { MapUsers = true };
+        var user = new GatewayUser
+        {
+            Name = "ann", MayUseWebSocket = false, MayUseMqtt = false, MayBeLeaf = false, MayUseMqttOverWebSocket = !isLeaf, MayBeLeafOverWebSocket = isLeaf,
+        };
+        var authenticators = new ClientAuthenticators(new GatewayOptions
+        {
+            Users = [user],
+            WebSocket = WebSocket with { Tls = new TlsOptions { VerifyClients = true } },
+            Mqtt = new MqttOptions { Port = 2, Tls = isLeaf ? null : mapped },
+            Leaves = new() { Port = 3, Tls = isLeaf ? mapped : null },
+        });
+        ConnectOptions[] ways = [new() { User = "ann" }, new() { User = "ann", IsWebSocket = true, MqttClient = "c" }];
+        Assert.All(ways, connect => Assert.Null(authenticators.For(connect).Find(connect, nonce: null)));
+    }
+
     /// <summary>Beside a system account alone clients need no credentials, unless the block asks for some.</summary>
     [Fact]
     public void LoginOfTheBlock_IsAskedForWhereOthersNeedNone()

@@ -33,11 +33,13 @@ public sealed class WildcardSubscriptionTests
     [InlineData("e.*/me", "e.*/jobs.*", "", "d")]
     [InlineData("me", "*", "g:h/i", "d/e")]
     [InlineData("EAST/me", "EAST/orders.*", "g", "d")]
+    [InlineData("e.*/me", "e.*/jobs.*", "g", "d")]
+    [InlineData("me", "e.*", "g", "jobs.*/d")]
     public void Row_TellsPatternAndDurableByItsKey(string client, string pattern, string group, string durable)
     {
         var request = Request() with { Client = new ClientId(client), QueueGroup = group, DurableName = durable };
-        var row = WildcardRow.Parse(WildcardRow.Prefix + (Wildcard with { Pattern = pattern, Request = request }).DurableKey, default)!;
-        Assert.Equal(pattern, row.Pattern);
+        var readings = WildcardRow.Parse(WildcardRow.Prefix + (Wildcard with { Pattern = pattern, Request = request }).DurableKey, default);
+        var row = Assert.Single(readings, reading => reading.Pattern == pattern);
         Assert.Equal(group.Length == 0 ? new DurableKey(durable, client, QueueGroup: null) : new DurableKey(durable, ClientId: null, group), row.Durable);
     }
 

@@ -328,7 +328,7 @@ public sealed class RouteMeshTests
     {
         var mesh = NewMesh(new ClusterOptions { Name = "east", User = "u", Password = "p", Routes = [new RouteUrl("10.0.0.1", 7000)] });
         var route = Call(mesh, "N1", "p");
-        Meet(mesh, "N2");
+        Call(mesh, "N2", "p");
         RouteInfo HeardOf(string id) => FakeRoute.Info(id) with { Ip = "nats-route://10.0.0.9:6222/" };
 
         mesh.OnInfo(route.Route, HeardOf("N2"));
