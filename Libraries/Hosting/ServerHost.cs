@@ -175,6 +175,7 @@ internal static class ServerHost
     /// <summary>Adds Orleans, and the service that starts everything that needs grains.</summary>
     private static IServiceCollection AddSilo(this IServiceCollection services, ServerOptions options, IReadOnlyList<ServerFeature> features) => services
         .AddSingleton(provider => ActivatorUtilities.CreateInstance<SiloHost>(provider, options, features, ClusterServices.Leave(provider)))
+        .AddSingleton<DeniedSessions>()
         .AddHostedService(provider => ActivatorUtilities.CreateInstance<StreamingServer>(provider, options, ClusterServices.Leave(provider)));
 
     /// <summary>

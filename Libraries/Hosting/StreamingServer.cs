@@ -25,6 +25,7 @@ internal sealed class StreamingServer(
     GatewayDirectory gateways,
     SiloDeliveries deliveries,
     EncryptionGuard encryption,
+    DeniedSessions denied,
     ISiloStore store,
     ServerOptions options,
     Action<string> leave,
@@ -50,6 +51,7 @@ internal sealed class StreamingServer(
     private Task _following = Task.CompletedTask;
     private Task _telling = Task.CompletedTask;
     private Task _remembering = Task.CompletedTask;
+    private Task _judging = Task.CompletedTask;
 
     private SessionRecovery Recovery => silo.Services.GetRequiredService<SessionRecovery>();
 
@@ -136,6 +138,7 @@ internal sealed class StreamingServer(
         }
 
         _following = FollowAsync(_stopping.Token);
+        _judging = denied.WatchAsync(_stopping.Token);
         gateway.Serve();
         jetStream?.Serve();
         if (options.Peers is not null)
@@ -163,6 +166,7 @@ internal sealed class StreamingServer(
         await _following;
         await _telling;
         await _remembering;
+        await _judging;
         gateway.StopListening();
         if (jetStream is not null)
         {

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using Bayou.Hosting;
 using Bayou.Hosting.Configuration;
+using Bayou.Hosting.Takeover;
 using Bayou.Import;
 using Bayou.Silo.Commands;
 
@@ -56,6 +57,7 @@ internal static class StoreCommand
     public static async Task<ServerOptions> ChooseStoreAsync(LoadResult loaded, TextWriter error)
     {
         var settled = StoreChoice.Settle(loaded);
+        TakeoverChoice.RequireLastingDirectory(settled.Options!, settled.NamesDirectory);
         foreach (var warning in settled.Warnings.Skip(loaded.Warnings.Count))
         {
             await error.WriteLineAsync($"bayou: warning: {warning}");

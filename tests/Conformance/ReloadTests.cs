@@ -53,7 +53,7 @@ public sealed class ReloadTests(ReloadTests.Servers servers) : IClassFixture<Rel
     [Theory]
     [InlineData(ServerKind.Oracle)]
     [InlineData(ServerKind.Gateway)]
-    public async Task F4_HashedPasswords_AreComparedAgain_AndNewPermissionsDoNotWaitForThat(ServerKind kind)
+    public async Task F4_HashedPasswords_AreComparedAgain_AndNewPermissionsHoldWithTheReload(ServerKind kind)
     {
         var server = await servers.StartAsync(kind, Users(User("ann", Hash("a"), """publish: "p.>" """), User("bob", Hash("b"))));
         using var ann = await server.LogInAsync(Ann);

@@ -8,36 +8,36 @@ namespace Bayou.ProcessTests;
 [Trait("Stage", "extended")]
 public sealed class ChannelRightTests
 {
-    [Fact]
-    public async Task Subscriptions_get_nothing_more_of_a_channel_that_a_reload_denies_to_their_user()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Session_at_a_standby_ends_when_its_user_loses_a_channel_and_others_go_on(bool isWildcard)
     {
         using var directory = new TemporaryDirectory();
-        var file = directory.File("rights.conf");
+        var (file, routes) = (directory.File("rights.conf"), $"nats://127.0.0.1:{FreePort.Find()}");
         await ConfigureAsync("other-cluster.>");
-        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", file] });
-        await using var connection = await NatsConnection.ConnectAsync(server.Port);
-        var client = await StanClient.ConnectAsync(connection);
-        var (named, all) = (await client.SubscribeAsync("salary.eu"), await client.SubscribeAsync(">"));
-        await client.PublishAsync("salary.eu", "before");
-        await Task.WhenAll(named.TakeAndAckAsync(1), all.TakeAndAckAsync(1));
+        await using var active = await ServerProcess.StartAsync(Launch("-cluster", routes));
+        await using var standby = ServerProcess.Begin(Launch("-cluster", $"nats://127.0.0.1:{FreePort.Find()}", "-routes", routes));
+        await standby.WaitForLogAsync("Standby of group pair");
+        await using var connection = await NatsConnection.ConnectAsync(standby.Port);
+        await Eventually.HoldsAsync(async () => !(await connection.RequestAsync(StanClient.Discover, [])).IsNoResponders);
+        var (clerk, reader) = (await StanClient.ConnectAsync(connection), await StanClient.ConnectAsync(connection));
+        var (salaries, news) = (await clerk.SubscribeAsync(isWildcard ? ">" : "salary.eu"), await reader.SubscribeAsync("news"));
+        await reader.PublishAsync("salary.eu", "before");
+        await salaries.TakeAndAckAsync(1);
 
-        await ReloadAsync("test-cluster.salary.>");
-        await client.PublishAsync("salary.eu", "denied");
-        await client.PublishAsync("news", "open");
+        await ConfigureAsync("test-cluster.salary.>");
+        active.Reload();
+        await active.WaitForLogAsync($"[Client:{clerk.Id}] Closed, since user shop may no longer subscribe");
+        await reader.PublishAsync("salary.eu", "denied");
+        await reader.PublishAsync("news", "open");
 
-        Assert.Equal("news", (await all.TakeAndAckAsync(1))[0].Subject);
-        Assert.Null(await named.NextOrNullAsync(Timeouts.Silence));
+        await news.TakeAndAckAsync(1);
+        Assert.Null(await salaries.NextOrNullAsync(Timeouts.Silence));
+        Assert.NotEmpty((await clerk.PingAsync()).Payload);
 
-        await ReloadAsync("other-cluster.>");
-        Assert.Equal("denied", (await named.NextAsync()).Data.ToStringUtf8());
-
-        async Task ReloadAsync(string denied)
-        {
-            await ConfigureAsync(denied);
-            var reloaded = server.WaitForNewLogAsync("Reloaded server configuration");
-            server.Reload();
-            await reloaded;
-        }
+        ServerLaunch Launch(params string[] flags) =>
+            new() { Directory = directory.File("data"), Flags = ["-c", file, "-ft_group", "pair", "-cluster_name", "pair", .. flags] };
 
         Task ConfigureAsync(string denied) => File.WriteAllTextAsync(file, $$"""
             no_auth_user: shop

@@ -16,6 +16,8 @@ namespace Bayou.Import.JetStreamCluster;
 /// <param name="note">Takes what is left out on purpose.</param>
 public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMapper map, Action<Damage> report, Action<string> note)
 {
+    private static readonly string[] Limits = ["max_msgs", "max_bytes", "max_msgs_per_subject", "max_age"];
+
     /// <summary>Number of servers that the cluster had.</summary>
     public int Size { get; } = servers.Max(static server => PeersOf(server).Count);
 
@@ -99,6 +101,22 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
         var candidates = copies.FindAll(copy => copy.MayBeAssigned(assignment));
         var recent = candidates.FindAll(copy => copy.IsRecent(assignment));
         return recent.Count > 0 ? recent : [.. candidates.OrderBy(static copy => copy.Created).TakeLast(1)];
+    }
+
+    /// <summary>
+    /// An update that the replicas refuse, as for want of room, stays in the log of the metadata. Its limits would drop messages that nats-server has kept.
+    /// Null unless all replicas are there, and each has a higher limit than the assignment.
+    /// </summary>
+    private static Description? FindSettingsInForce(Assignment assignment, List<Copy<StreamFolder>> copies)
+    {
+        var assigned = assignment.Description;
+        return copies.Count >= Math.Max(1, assignment.Peers.Count) && copies.TrueForAll(copy => Array.Exists(Limits, limit => KeepsMore(copy, limit)))
+            ? new Description(copies[0].Files.Description.Config, assigned.Created) { CreatedText = assigned.CreatedText }
+            : null;
+
+        bool KeepsMore(Copy<StreamFolder> copy, string limit) => assigned.Config.Number(limit) is > 0 and var asked
+            && copy.Files.Description.Config is var own && own.Field(limit).ValueKind == JsonValueKind.Number
+            && (own.Number(limit) <= 0 || own.Number(limit) > asked);
     }
 
     /// <summary>
@@ -220,6 +238,13 @@ public sealed class NatsCluster(IReadOnlyList<NatsDirectory> servers, SubjectMap
                select new Copy<StreamFolder>(server, folder, folder.Description.Created, OpenLog(server, assignment)),
         ];
         var copies = Current(seen, assignment);
+        if (FindSettingsInForce(assignment, copies) is { } inForce)
+        {
+            note($"Stream {stream.Account} > {stream.Name} keeps the settings of its replicas: none of them has taken the lower limits of its last update");
+            (assignment, config) = (assignment with { Description = inForce }, inForce.Config);
+            stream = stream with { Assignment = assignment };
+        }
+
         var best = copies.OrderBy(static copy => (copy.Files.Messages.LastSequence, copy.Log?.End ?? default))
             .ThenByDescending(copy => copy.Files.Messages.SeemsDamaged(config)).LastOrDefault();
         ReportDoubts(stream, seen, best);

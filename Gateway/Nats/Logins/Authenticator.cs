@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
@@ -42,6 +43,8 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
         .. options.Users.Where(static user => !user.MayUseMqtt).Select(static user => (user.Name, false)),
         .. options.Users.Where(static user => !user.MayUseMqttOverWebSocket).Select(static user => (user.Name, true)),
     ];
+
+    private readonly ConcurrentDictionary<LoginAttempt, bool> _verdicts = new();
 
     private readonly UserKey[] _proxies =
         [.. options.TrustedProxies.Select(static key => UserKey.TryParse(key) ?? throw new ArgumentException($"\"{key}\" is no public key of a proxy."))];
@@ -170,6 +173,12 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
             ? attempt
             : new RefusedAttempt("Proxy Not Trusted") { Account = attempt.Account };
     }
+
+    /// <summary>The rules of a configured user; null if it has none, or the account has no such user.</summary>
+    public UserRules? FindRules(string account, string name) => _users.TryGetValue(name, out var user) && user.Account == account ? user.Rules : null;
+
+    /// <summary>Checks credentials on the caller's thread, once for all connections that have the same.</summary>
+    public bool Verify(LoginAttempt attempt) => _verdicts.GetOrAdd(attempt.Question, static question => question.IsTrue());
 
     /// <summary>Whether the client names a configured user that needs a proxy.</summary>
     public bool NeedsProxy(ConnectOptions connect) => _users.TryGetValue(connect.Login ?? "", out var user) && user.NeedsProxy;

@@ -69,6 +69,7 @@ internal sealed class CalloutUsers(GatewayOptions options, CalloutOptions callou
         {
             Rules = rules, Account = user.Audience, Limits = limits, End = end,
             NeedsProxy = rights.ProxyRequired, Identity = user.Name is [_, ..] ? user.Name : null,
+            Labels = new UserLabels(user.Name, user.Claims.Tags, user.Issuer),
         };
     }
 

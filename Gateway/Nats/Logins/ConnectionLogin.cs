@@ -108,12 +108,13 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
             {
                 SendAway(ProtocolError.None, "The user has moved to another account, or needs the auth callout now");
             }
-            else if (attempt is not null && IsUndecided(attempt))
+            else if (attempt is not null && IsUndecided(attempt) && (attempt.Rules?.Permissions ?? new()).AreSameAs(_permissions?.Granted ?? new()))
             {
+                // Other permissions need the verdict first, or the former password would have them meanwhile. Then the reload waits for it.
                 Take(attempt, authenticator);
                 _ = VerifyAgainAsync(attempt, authenticator);
             }
-            else if (attempt is not null && IsTrue(attempt))
+            else if (attempt is not null && (IsUndecided(attempt) ? authenticator.Verify(attempt) : IsTrue(attempt)))
             {
                 Become(attempt, authenticator);
             }

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Logins.Operators;
+using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Gateway.Transports.Tls;
@@ -78,6 +79,10 @@ public sealed record GatewaySettings
 
     /// <inheritdoc cref="ClusterOptions.RequiresTls"/>
     public bool RequiresRouteTls => Options.Cluster is { RequiresTls: true };
+
+    /// <summary>Whether a configured user may not subscribe to a channel of NATS Streaming. An auth callout may give that name other rights.</summary>
+    public bool DeniesChannel(string account, string user, string clusterId, string channel) => Options.Callout is null
+        && Authenticators.For(isWebSocket: false).FindRules(account, user) is { } rules && !ChannelRights.Allow(rules.Publish, clusterId, channel);
 
     /// <summary>When these settings were reloaded; null for the settings from startup.</summary>
     internal DateTimeOffset? LoadTime { get; init; }

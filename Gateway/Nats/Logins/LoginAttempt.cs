@@ -21,7 +21,7 @@ internal abstract record LoginAttempt(UserRules? Rules)
     /// <summary>When the login expires; null for never.</summary>
     public LoginEnd? End { get; init; }
 
-    /// <summary>The labels in the user's JWT; null without an operator.</summary>
+    /// <summary>The labels in the user's JWT; null for a user without one.</summary>
     public UserLabels? Labels { get; init; }
 
     /// <summary>Whether the client must come through a trusted proxy.</summary>

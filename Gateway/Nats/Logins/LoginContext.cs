@@ -72,6 +72,11 @@ internal readonly record struct LoginContext(ConnectOptions Client, IPAddress? A
             return false;
         }
 
+        if (first.IsIPv4MappedToIPv6 && length >= 96)
+        {
+            (first, length) = (first.MapToIPv4(), length - 96);
+        }
+
         var (expected, actual) = (first.GetAddressBytes(), (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).GetAddressBytes());
         return expected.Length == actual.Length && length <= expected.Length * 8
             && Enumerable.Range(0, length).All(bit => ((expected[bit / 8] ^ actual[bit / 8]) & (0x80 >> (bit % 8))) == 0);

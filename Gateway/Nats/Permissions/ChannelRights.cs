@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using Bayou.Gateway.Protocol;
 
 namespace Bayou.Gateway.Permissions;
@@ -14,6 +15,10 @@ internal static class ChannelRights
     /// <summary>Whether a subject is that of requests to subscribe.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool IsRequest(ReadOnlySpan<byte> subject) => subject.StartsWith("_STAN.sub."u8);
+
+    /// <summary>Whether these rules would let a request to subscribe name a channel.</summary>
+    public static bool Allow(PublishRules rules, string clusterId, string channel) =>
+        rules.AllowNaming(Encoding.UTF8.GetBytes($"_STAN.sub.{clusterId}"), Encoding.UTF8.GetBytes($"_STAN.sub.{clusterId}.{channel}"));
 
     /// <summary>Refuses a message, and returns true, if it names a channel that its publisher may not use.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

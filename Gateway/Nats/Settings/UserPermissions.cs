@@ -22,6 +22,8 @@ public sealed record UserPermissions
     /// <summary>Whether the clients may do everything.</summary>
     public bool AreUnrestricted => Publish.AreUnrestricted && Subscribe.AreUnrestricted && Responses is null;
 
+    internal bool AreSameAs(UserPermissions other) => Publish.AreSameAs(other.Publish) && Subscribe.AreSameAs(other.Subscribe) && Responses == other.Responses;
+
     /// <summary>Where the clients may publish unasked; null for everywhere.</summary>
     public PublishGrant? ToPublishGrant() => Publish.AreUnrestricted && Responses is null
         ? null
@@ -39,6 +41,9 @@ public sealed record SubjectPermissions
 
     /// <summary>Whether everything is allowed.</summary>
     public bool AreUnrestricted => Allow.Count == 0 && Deny.Count == 0;
+
+    internal bool AreSameAs(SubjectPermissions other) =>
+        Allow.ToHashSet(StringComparer.Ordinal).SetEquals(other.Allow) && Deny.ToHashSet(StringComparer.Ordinal).SetEquals(other.Deny);
 }
 
 /// <summary>Lets a client reply to a request that it received, even on a subject that it may not otherwise publish to.</summary>

@@ -55,12 +55,16 @@ internal static class RunningNatsServer
         }
     }
 
+    /// <summary>The program that reloads nats-server names its configuration too, and may go on running.</summary>
+    internal static bool IsServer(string program) =>
+        program.Contains("nats-server", StringComparison.Ordinal) && !program.Contains("reloader", StringComparison.Ordinal);
+
     private static bool Uses(string process, LocalFiles files)
     {
         try
         {
             if (File.ReadAllText(Path.Combine(process, "cmdline")).Split('\0') is not [var program, .. var arguments]
-                || !Path.GetFileName(program).Contains("nats-server", StringComparison.Ordinal) || Path.GetFileName(process) == $"{Environment.ProcessId}")
+                || !IsServer(Path.GetFileName(program)) || Path.GetFileName(process) == $"{Environment.ProcessId}")
             {
                 return false;
             }

@@ -16,6 +16,7 @@ internal static class TakeoverChoice
     /// <exception cref="UnauthorizedAccessException">There may be such streams.</exception>
     public static LocalFiles? FindDue(ServerOptions options, bool namesDirectory, Action<string> warn)
     {
+        RequireLastingDirectory(options, namesDirectory);
         if (options is not { Role: ServerRole.Server, Gateway.JetStream.IsEnabled: true })
         {
             return null;
@@ -31,13 +32,6 @@ internal static class TakeoverChoice
             }
 
             return null;
-        }
-
-        if (isNew && !namesDirectory && Path.GetFullPath(Path.Combine(source, LocalFiles.Folder)) is var inner && IsElsewhere(inner))
-        {
-            throw new IOException(
-                $"{inner} is a volume of its own, or leads elsewhere, and a new store would lie beside it, where it may not last. To keep it on that volume, "
-                    + $"set -dir {Path.Combine(inner, "bayou")}. To keep it beside, set -dir {Path.GetFullPath(source)}.");
         }
 
         if (isNew && options.Peers is null or { ByRoutes: true })
@@ -70,6 +64,18 @@ internal static class TakeoverChoice
         }
 
         return null;
+    }
+
+    /// <exception cref="IOException">A new store would lie beside the volume of nats-server.</exception>
+    public static void RequireLastingDirectory(ServerOptions options, bool namesDirectory)
+    {
+        if (options is { Role: ServerRole.Server, Streaming.Store: StoreKind.File, Gateway.JetStream.StoreDirectory: { } source } && !namesDirectory
+            && !StagedStore.Exists(options.Streaming.Directory) && Path.GetFullPath(Path.Combine(source, LocalFiles.Folder)) is var inner && IsElsewhere(inner))
+        {
+            throw new IOException(
+                $"{inner} is a volume of its own, or leads elsewhere, and a new store would lie beside it, where it may not last. To keep it on that volume, "
+                    + $"set -dir {Path.Combine(inner, "bayou")}. To keep it beside, set -dir {Path.GetFullPath(source)}.");
+        }
     }
 
     /// <summary>nats-server writes only into this folder, so a container may have its volume there, and nothing that lasts around it.</summary>

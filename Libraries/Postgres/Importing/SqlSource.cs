@@ -27,8 +27,13 @@ internal static partial class SqlSource
         ["search_path"] = "Search Path",
     };
 
-    /// <summary>Settings that nats-streaming-server takes out of the source for its own sockets, in any letter case. Bayou has its own time limits.</summary>
-    private static readonly HashSet<string> Ignored = new(["readTimeout", "writeTimeout"], StringComparer.OrdinalIgnoreCase);
+    /// <summary>Settings of nats-streaming-server's sockets, driver and sessions, in any letter case. Bayou has its own time limits and encodings.</summary>
+    private static readonly HashSet<string> Ignored = new(
+        [
+            "readTimeout", "writeTimeout", "statement_timeout", "binary_parameters", "disable_prepared_binary_result", "client_encoding", "datestyle",
+            "timezone", "extra_float_digits", "fallback_application_name", "sslsni",
+        ],
+        StringComparer.OrdinalIgnoreCase);
 
     /// <summary>
     /// Converts <c>host=db user=stan dbname=stan</c> or <c>postgres://stan@db/stan</c> to a connection string of Npgsql. A connection string that is Npgsql's

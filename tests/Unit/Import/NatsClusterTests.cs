@@ -37,6 +37,19 @@ public sealed class NatsClusterTests
         Assert.Empty(_damage);
     }
 
+    [Theory]
+    [InlineData("max_msgs", -1, 3)]
+    [InlineData("max_msgs_per_subject", 5, 3)]
+    [InlineData("max_msgs", 1, 1)]
+    public void UpdateThatNoReplicaHasTaken_DropsNoMessage(string limit, int ofSecondReplica, int count)
+    {
+        NatsFiles[] servers = [Server("n1", stored: [1, 2, 3]), Server("n2", stored: [1, 2, 3])];
+        Assign(servers[0].WithStream($$""","{{limit}}":-1"""), $$""" "{{limit}}":1 """);
+        Assign(servers[1].WithStream($$""","{{limit}}":{{ofSecondReplica}}"""), $$""" "{{limit}}":1 """);
+        Assert.Equal(count, SequencesOf(Read(servers).Single(), _damage.Add).Count);
+        Assert.Equal(count == 3, _notes.Exists(static note => note.Contains("keeps the settings of its replicas", StringComparison.Ordinal)));
+    }
+
     /// <summary>The index knows so many of the four blocks.</summary>
     [Theory]
     [InlineData(4, 2)]

@@ -51,6 +51,7 @@ public sealed class SqlSourceTests
     [InlineData("sslmode=''", SslMode.Require)]
     [InlineData("sslmode=disable", SslMode.Disable)]
     [InlineData("sslmode=allow", SslMode.Allow)]
+    [InlineData("sslmode=allow binary_parameters=yes statement_timeout=30000 TimeZone=UTC sslsni=0", SslMode.Allow)]
     [InlineData("sslmode=prefer", SslMode.Prefer)]
     [InlineData("sslmode=require", SslMode.Require)]
     [InlineData("sslmode=require sslrootcert=/missing.crt", SslMode.Require)]

@@ -47,6 +47,12 @@ public sealed class StoreTakeoverTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("nats-server", true)]
+    [InlineData("nats-server-2.14", true)]
+    [InlineData("nats-server-config-reloader", false)]
+    public void Reloader_IsNoRunningServer(string program, bool isServer) => Assert.Equal(isServer, RunningNatsServer.IsServer(program));
+
     [Fact]
     public Task FullStream_IsTakenOverWithoutAKey() => RunAsync(Stream(""","max_bytes":102"""));
 

@@ -6,6 +6,7 @@ using Bayou.Hosting.Stores;
 using Bayou.Records;
 using Bayou.Replication.Formation;
 using Bayou.Replication.Peers;
+using Bayou.Silo.StoreCommands;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
 using Bayou.TestKit;
@@ -220,7 +221,7 @@ public sealed class StoreChoiceTests : IDisposable
     }
 
     [Fact]
-    public void NewStore_IsNotMadeBesideTheVolumeOfNatsServer_UnlessItsDirectoryIsNamed()
+    public async Task NewStore_IsNotMadeBesideTheVolumeOfNatsServer_UnlessItsDirectoryIsNamed()
     {
         var inner = Path.Combine(Directory.CreateDirectory(Named).FullName, "jetstream");
         Directory.CreateSymbolicLink(inner, Directory.CreateDirectory(_directory.File("volume")).FullName);
@@ -228,6 +229,7 @@ public sealed class StoreChoiceTests : IDisposable
         var refusal = Assert.Throws<IOException>(() => StoreChoice.Rehearse(LoadArguments("-js", "-sd", Named)));
 
         Assert.Contains("is a volume of its own", refusal.Message, StringComparison.Ordinal);
+        await Assert.ThrowsAsync<IOException>(() => StoreCommand.ChooseStoreAsync(LoadArguments("-js", "-sd", Named), TextWriter.Null));
         Assert.Empty(StoreChoice.Rehearse(LoadArguments("-js", "-sd", Named, "-dir", Path.Combine(inner, "bayou"))));
         Assert.Empty(StoreChoice.Rehearse(LoadArguments("-js", "-sd", Named, "-dir", Named)));
     }

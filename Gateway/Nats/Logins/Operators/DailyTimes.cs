@@ -39,5 +39,5 @@ internal static class DailyTimes
             : null;
     }
 
-    private static bool TryRead(string text, out TimeSpan time) => TimeSpan.TryParseExact(text, @"hh\:mm\:ss", CultureInfo.InvariantCulture, out time);
+    private static bool TryRead(string text, out TimeSpan time) => TimeSpan.TryParseExact(text, @"h\:mm\:ss", CultureInfo.InvariantCulture, out time);
 }

@@ -77,17 +77,18 @@ internal sealed record SubjectClaims
     public IReadOnlyList<string> Deny { get; set; } = [];
 }
 
-/// <summary>Permission to reply to requests; 0 stands for the default.</summary>
+/// <summary>Permission to reply to requests; 0 stands for the default, and less for no limit.</summary>
 /// <param name="Max">Replies per request.</param>
 /// <param name="Ttl">How long a reply is allowed, in nanoseconds.</param>
-internal sealed record ResponseClaims(int Max = 0, long Ttl = 0)
+internal sealed record ResponseClaims(long Max = 0, long Ttl = 0)
 {
     public ResponsePermission ToPermission()
     {
         var usual = new ResponsePermission();
         return new ResponsePermission
         {
-            MaxMessages = Max == 0 ? usual.MaxMessages : Max, Expires = Ttl == 0 ? usual.Expires : TimeSpan.FromMicroseconds(Ttl / 1000),
+            MaxMessages = Max == 0 ? usual.MaxMessages : int.CreateSaturating(Max),
+            Expires = Ttl == 0 ? usual.Expires : Ttl < 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMicroseconds(Ttl / 1000),
         };
     }
 }

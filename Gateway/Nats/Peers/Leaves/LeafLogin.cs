@@ -107,8 +107,7 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
         {
             (Permissions, _isGranted) = (granted, true);
         }
-        else if (!AreSame(granted.Publish, Permissions.Publish) || !AreSame(granted.Subscribe, Permissions.Subscribe)
-            || granted.Responses != Permissions.Responses)
+        else if (!granted.AreSameAs(Permissions))
         {
             Dismiss(ProtocolError.None);
         }
@@ -137,7 +136,4 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
 
     /// <summary>The connection's name in log lines.</summary>
     public override string ToString() => $"{RemoteEndPoint} - lid:{Id}";
-
-    private static bool AreSame(SubjectPermissions one, SubjectPermissions other) =>
-        one.Allow.ToHashSet(StringComparer.Ordinal).SetEquals(other.Allow) && one.Deny.ToHashSet(StringComparer.Ordinal).SetEquals(other.Deny);
 }

@@ -191,7 +191,7 @@ internal static class FlagTable
     {
         if (!text.Contains("://", StringComparison.Ordinal))
         {
-            return [("cluster:listen", text)];
+            return [text.Length == 0 ? ("cluster:port", "0") : ("cluster:listen", text)];
         }
 
         // Parsed by hand, since a URI cannot hold port -1 (any port).

@@ -271,7 +271,9 @@ internal sealed class ConfigParser
 
     private void Include(string path, SourceLocation location, ConfigMap map)
     {
-        var file = Path.Combine(Path.GetDirectoryName(_source) ?? "", path);
+        // nats-server looks below the including file even for an absolute path. Releases have taken that as it is, so they still do if it is there.
+        var folder = Path.GetDirectoryName(_source) is { Length: > 0 } named ? named : Path.IsPathRooted(path) ? "." : "";
+        var file = Path.IsPathRooted(path) && !Exists(path) && Exists(Path.Join(folder, path)) ? Path.Join(folder, path) : Path.Combine(folder, path);
         var identity = Path.GetFullPath(file);
         if (_including.Contains(identity, StringComparer.Ordinal))
         {
@@ -294,6 +296,20 @@ internal sealed class ConfigParser
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new ConfigSyntaxException($"include file \"{file}\" cannot be read: {Reason(failure)}", location);
+        }
+    }
+
+    private bool Exists(string file)
+    {
+        try
+        {
+            _context.ReadFile(file);
+            return true;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The include reports the other failures.
+            return failure is not (FileNotFoundException or DirectoryNotFoundException);
         }
     }
 

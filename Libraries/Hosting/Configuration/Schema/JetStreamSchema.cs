@@ -34,9 +34,9 @@ internal static class JetStreamSchema
             .Means("Time without a message after which a batch is abandoned.", "10s"));
 
     private static readonly OptionSchema<JetStreamLimits> Limits = new(
-        Option.Int32<JetStreamLimits>("max_ack_pending", (l, value) => l with { MaxAckPending = value }).Within(0, int.MaxValue)
+        Option.Int32<JetStreamLimits>("max_ack_pending", (l, value) => l with { MaxAckPending = Math.Max(0, value) })
             .Means("Largest `max_ack_pending` of a consumer; 0 is no limit.", "0"),
-        Option.Int32<JetStreamLimits>("max_request_batch", (l, value) => l with { MaxRequestBatch = value }).Within(0, int.MaxValue)
+        Option.Int32<JetStreamLimits>("max_request_batch", (l, value) => l with { MaxRequestBatch = Math.Max(0, value) })
             .Means("Largest batch of a pull request; 0 is no limit.", "0"),
         Option.Duration<JetStreamLimits>("duplicate_window", (l, value) => l with { DuplicateWindow = value })
             .Means("Longest `duplicate_window` of a stream; 0 is no limit.", "0s"),

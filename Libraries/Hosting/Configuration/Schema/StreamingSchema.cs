@@ -64,8 +64,7 @@ internal static class StreamingSchema
         Option.String<ServerOptions>("source", (o, value) => o with { Sql = o.Sql with { Source = value } })
             .Means("Connection string, as NATS Streaming or Npgsql take it. `BAYOU_POSTGRES` in the environment overrides it.").Secret("Sql.Source"),
         NotYet("no_caching", OptionType.Boolean),
-        Option.Int32<ServerOptions>("max_open_conns", (o, value) => o with { Sql = o.Sql with { MaxConnections = value } }).Or("max_conns")
-            .Within(0, int.MaxValue)
+        Option.Int32<ServerOptions>("max_open_conns", (o, value) => o with { Sql = o.Sql with { MaxConnections = Math.Max(value, 0) } }).Or("max_conns")
             .Means("Connections to the database; 0 is no limit.", "0"),
         NotYet("bulk_insert_limit", OptionType.Integer));
 

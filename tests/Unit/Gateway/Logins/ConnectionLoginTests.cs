@@ -135,6 +135,28 @@ public sealed class ConnectionLoginTests : IDisposable
     }
 
     [Fact]
+    public async Task ReloadWithAnotherHashAndMoreRights_GivesThemToNoClientOfTheOldPassword()
+    {
+        _login.Judge(new ConnectOptions { User = "sensor", Password = "secret" });
+        var release = new TaskCompletionSource<bool>();
+        Task[] others = [_passwords.TakeTurnAsync(() => release.Task.Result), _passwords.TakeTurnAsync(() => release.Task.Result)];
+
+        Reload(new GatewayOptions { Users = [Sensor with { Password = BCrypt.Net.BCrypt.HashPassword("new", workFactor: 4), Permissions = new() }] });
+        var meanwhile = (_device.Permissions?.AllowPublish("commands"u8), _device.IsClosed);
+        release.SetResult(true);
+
+        await Task.WhenAll(others);
+        Assert.Equal((false, true), meanwhile);
+    }
+
+    [Fact]
+    public void UserOfAnAuthCallout_HasTheLabelsOfItsJwt()
+    {
+        LogInByCallout();
+        Assert.Equal(("renamed", "A"), (_device.Options.Labels?.Name, _device.Options.Labels?.Issuer));
+    }
+
+    [Fact]
     public void ReloadDuringASecondLogin_DoesNotUseTheAnswerOfItsAuthCallout()
     {
         var options = LogInByCallout();

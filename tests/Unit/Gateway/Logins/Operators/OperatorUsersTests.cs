@@ -129,6 +129,13 @@ public sealed class OperatorUsersTests : IDisposable
     }
 
     [Fact]
+    public void RepliesWithoutALimit_HaveNone()
+    {
+        var replies = LogIn(_operator.SignUser(_user, new { resp = new { max = long.MaxValue, ttl = -1 } })).Rules!.Responses!;
+        Assert.Equal((int.MaxValue, true), (replies.MaxMessages, replies.Expires < TimeSpan.Zero));
+    }
+
+    [Fact]
     public void ClaimsAboutThePlace_AreChecked()
     {
         var atHome = _operator.SignUser(_user, new { src = new[] { "192.168.0.0/16", "10.1.2.9/29" } });
@@ -138,6 +145,7 @@ public sealed class OperatorUsersTests : IDisposable
         Refuse("Bad src Ip", atHome, address: "::1");
         Refuse("Bad src Ip", atHome, address: null);
         Assert.True(LogIn(_operator.SignUser(_user, new { src = "" })).IsTrue());
+        Assert.True(LogIn(_operator.SignUser(_user, new { src = "::ffff:10.0.0.0/104" }), address: "10.1.2.3").IsTrue());
         var inBrowsers = _operator.SignUser(_user, new { allowed_connection_types = new[] { "WEBSOCKET", "MQTT" } });
         Assert.True(LogIn(inBrowsers, isWebSocket: true).IsTrue());
         Refuse("Connection type", inBrowsers);
@@ -222,6 +230,7 @@ public sealed class OperatorUsersTests : IDisposable
 
     [Theory]
     [InlineData("08:00:00", "09:00:00", 1800L)]
+    [InlineData("8:00:00", "9:00:00", 1800L)]
     [InlineData("22:00:00", "09:00:00", 1800L)]
     [InlineData("08:00:00", "07:00:00", 81000L)]
     [InlineData("09:00:00", "10:00:00", null)]
