@@ -45,4 +45,45 @@ public sealed class ChannelRightTests
             bayou { wildcard_subscriptions: true }
             """, TestContext.Current.CancellationToken);
     }
+
+    [Fact]
+    public async Task Beside_an_auth_callout_subscriptions_stay_and_get_nothing_more_of_a_denied_channel()
+    {
+        using var directory = new TemporaryDirectory();
+        using var issuer = new TestUserKey(NATS.NKeys.PrefixByte.Account);
+        var file = directory.File("rights.conf");
+        await ConfigureAsync("other-cluster.>");
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", file] });
+        await using var connection = await NatsConnection.ConnectAsync(server.Port, user: "shop");
+        var client = await StanClient.ConnectAsync(connection);
+        var (named, all) = (await client.SubscribeAsync("salary.eu"), await client.SubscribeAsync(">"));
+        await client.PublishAsync("salary.eu", "before");
+        await Task.WhenAll(named.TakeAndAckAsync(1), all.TakeAndAckAsync(1));
+
+        await ReloadAsync("test-cluster.salary.>");
+        await client.PublishAsync("salary.eu", "denied");
+        await client.PublishAsync("news", "open");
+
+        Assert.Equal("news", (await all.TakeAndAckAsync(1))[0].Subject);
+        Assert.Null(await named.NextOrNullAsync(Timeouts.Silence));
+
+        await ReloadAsync("other-cluster.>");
+        Assert.Equal("denied", (await named.NextAsync()).Data.ToStringUtf8());
+
+        async Task ReloadAsync(string denied)
+        {
+            await ConfigureAsync(denied);
+            var reloaded = server.WaitForNewLogAsync("Reloaded server configuration");
+            server.Reload();
+            await reloaded;
+        }
+
+        Task ConfigureAsync(string denied) => File.WriteAllTextAsync(file, $$"""
+            authorization {
+              users: [ { user: shop, password: shop, permissions { publish { deny: "_STAN.sub.{{denied}}" } } } ]
+              auth_callout { issuer: {{issuer.Public}}, auth_users: [ shop ] }
+            }
+            bayou { wildcard_subscriptions: true }
+            """, TestContext.Current.CancellationToken);
+    }
 }

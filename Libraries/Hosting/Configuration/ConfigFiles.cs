@@ -31,7 +31,7 @@ internal sealed class ConfigFiles
     /// </summary>
     public IReadOnlyList<ConfigEntry> FindNamesakes() =>
         _nats is not null && ReferenceEquals(_nats, _streaming) && !HasBlock(_nats)
-            && FindOfStreaming(_nats, RootSchema.Root, RootSchema.Shared).ToList() is var found && found.TrueForAll(static entry => entry.IsUsedAsVariable)
+            && FindOfStreaming(_nats).ToList() is var found && found.TrueForAll(static entry => entry.IsUsedAsVariable)
             ? found
             : [];
 
@@ -62,8 +62,8 @@ internal sealed class ConfigFiles
 
     private static bool HasBlock(ConfigMap map) => map.FindIgnoringCase(RootSchema.Streaming) is not null;
 
-    private static IEnumerable<ConfigEntry> FindOfStreaming(ConfigMap map, IOptionNames nats, IOptionNames shared) => map.Entries.SelectMany(entry =>
-        (nats.FindName(entry.Key), shared.FindName(entry.Key)) switch
+    private static IEnumerable<ConfigEntry> FindOfStreaming(ConfigMap map) => map.Entries.SelectMany(entry =>
+        (RootSchema.Root.FindName(entry.Key), RootSchema.Shared.FindName(entry.Key)) switch
         {
             (null, not null) => [entry],
             ({ Children: { } own }, { Children: { } both }) when OptionValue.Typed(entry.Value) is ConfigMap block =>
