@@ -40,7 +40,9 @@ internal sealed class AdministeredStream(Workload workload, AdminClient admin, D
 
         await SteerConsumerAsync();
         await PurgeAsync(random);
-        if (random.Chance(0.6))
+
+        // A soak compares memory, so it must not gather streams.
+        if (random.Chance(0.6) || World.Soak is not null)
         {
             await AuditAsync();
             _isDeleted = true;

@@ -61,6 +61,11 @@ internal sealed class Namesakes(SiteOperator hands, Account account, bool hasWil
         }
 
         await Task.WhenAll(worker.EndAsync(isCrash: false), publisher.EndAsync(isCrash: false));
+        if (World.Soak is not null)
+        {
+            // In two hours these channels would reach max_channels, and look like a leak.
+            await hands.RunAsync(hands.Site.Servers[0], ["channel", "delete", account.Qualify(channel), "--force"]);
+        }
 
         async Task FillAsync(List<Message> jobs)
         {

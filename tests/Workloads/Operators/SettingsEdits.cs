@@ -28,7 +28,7 @@ internal sealed class SettingsEdits(SiteOperator hands, Random random)
         await hands.WaitForAsync(server, "/livez", "a start");
         server.Settings[key] = value;
         await hands.ReloadAsync(server);
-        if (!await ShowsAsync(server, key, value))
+        if (!await ComesToShowAsync(server, key, value, isWanted: true))
         {
             World.Ledger.Report("reload: is logged, and an edit does not show", $"{server} has not {key}: {value}");
         }
@@ -36,7 +36,7 @@ internal sealed class SettingsEdits(SiteOperator hands, Random random)
         await PauseAsync();
         server.Settings.Remove(key);
         await hands.ReloadAsync(server);
-        if (await ShowsAsync(server, key, value))
+        if (!await ComesToShowAsync(server, key, value, isWanted: false))
         {
             World.Ledger.Report("reload: is logged, and an edit that was taken back still shows", $"{server} has {key}: {value}");
         }
@@ -84,6 +84,20 @@ internal sealed class SettingsEdits(SiteOperator hands, Random random)
     }
 
     private Task<bool> PauseAsync() => World.WaitAsync(random.Seconds(0.05, 3), World.StormEnded);
+
+    /// <summary>The line in the log may be of another workload's reload, which has read the file before the edit. Then ours is still under way.</summary>
+    private async Task<bool> ComesToShowAsync(Server server, string key, int value, bool isWanted)
+    {
+        for (var since = World.Now; await ShowsAsync(server, key, value) != isWanted; await World.WaitAsync(0.2))
+        {
+            if (World.Now - since > TimeSpan.FromSeconds(5))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
 
     private async Task<bool> ShowsAsync(Server server, string key, int value)
     {
