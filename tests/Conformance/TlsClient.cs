@@ -80,20 +80,28 @@ public sealed class TlsClient : IDisposable
         var received = new StringBuilder();
         while (await ReadLineAsync(_stream) is var line && line != "PONG\r\n")
         {
-            received.Append(line);
+            // On a busy machine the server's first PING comes in the middle of a test.
+            received.Append(line == "PING\r\n" ? "" : line);
         }
 
         return received.ToString();
     }
 
-    /// <summary>Reads the same text so many times; returns what differs, or nothing.</summary>
+    /// <summary>Reads the same text so many times, without the server's PINGs; returns what differs, or nothing.</summary>
     public async Task<string> ReadRepeatedAsync(string text, int count)
     {
+        const int PingBytes = 6;
         var expected = Encoding.Latin1.GetBytes(text);
         var read = new byte[expected.Length];
         for (var i = 0; i < count; i++)
         {
             await _stream.ReadExactlyAsync(read).AsTask().WaitAsync(Timeout);
+            if (read.AsSpan().StartsWith("PING\r\n"u8))
+            {
+                read.AsSpan(PingBytes).CopyTo(read);
+                await _stream.ReadExactlyAsync(read.AsMemory(^PingBytes)).AsTask().WaitAsync(Timeout);
+            }
+
             if (!read.AsSpan().SequenceEqual(expected))
             {
                 return $"{i}: {Encoding.Latin1.GetString(read)}";
