@@ -1,5 +1,6 @@
 using Bayou.Links;
 using Bayou.Raft;
+using Bayou.Records;
 using Bayou.Replication.Peers;
 using Bayou.Replication.Peers.Wire;
 
@@ -36,6 +37,9 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
     /// <summary>Whether the operator was told that the group goes on although it may lack entries.</summary>
     public bool HasReportedLoss { get; private set; }
 
+    /// <summary>Old metadata may count on a server that has left, and a removal needs current ones anyway.</summary>
+    private bool MayAdvise => replica.Group == GroupId.Metadata || services.SettingsKnown.Task.IsCompleted;
+
     /// <summary>Builds this replica's answer to another replica's log status request.</summary>
     public static LogStatus Answer(LogStatusRequest request, RaftNode node, bool isVoteless) => new()
     {
@@ -68,7 +72,7 @@ internal sealed class LogRecovery(Replica replica, ReplicaServices services)
         {
             TryLift(node);
         }
-        else if (_rounds % RoundsBeforeReport == 0 && node.Leader == 0)
+        else if (_rounds % RoundsBeforeReport == 0 && node.Leader == 0 && MayAdvise)
         {
             Report(node, others);
         }

@@ -84,6 +84,27 @@ public sealed class LostAndDamagedTests
         Assert.Equal((group, false, true), (channel.Group, channel.IsLeading, channel.LastSequence > 0));
     }
 
+    /// <summary>The metadata of its last checkpoint may still count on a server that has left.</summary>
+    [Fact]
+    public async Task DamagedReplica_AdvisesNothing_UntilItsServerHasTheCurrentMetadata()
+    {
+        await using var cluster = await MemoryCluster.StartAsync(3);
+        var (holders, _) = await LoseAsync(cluster, "EW");
+        var starting = cluster.RestoreAsync(holders[1]);
+        var server = cluster.Named(holders[1]);
+        await MemoryCluster.UntilAsync(() => server["S"] is not null);
+
+        // Each round of questions looks at the wanted members at most twice, and twenty rounds lead to a report.
+        var (replica, looks) = (server["S"].Replica, 0);
+        var wanted = replica.WantedMembers;
+        await replica.QueryAsync(() => replica.WantedMembers = () => Interlocked.Increment(ref looks) > 0 ? wanted() : null);
+        await MemoryCluster.UntilAsync(() => Volatile.Read(ref looks) > 45);
+        var early = cluster.Warnings.ToList();
+
+        await Task.WhenAll(starting, cluster.RestoreAsync(holders[2]));
+        Assert.DoesNotContain(early, static warning => warning.Contains("of stream S", StringComparison.Ordinal));
+    }
+
     /// <param name="isReplaced">Whether an empty server has taken the place of the lost one. If not, its removal has begun without a warning.</param>
     [Theory]
     [InlineData(false)]
