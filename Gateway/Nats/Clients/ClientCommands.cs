@@ -208,7 +208,8 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
     /// <summary>Whether the client may have events published at a trace's destination: it is the account's own, or the client could publish there.</summary>
     private bool MayReport(MessageTrace trace) => trace.Destination is null || trace.Destination == Connection.Account.Options?.Trace?.Destination
         || (Encoding.UTF8.GetBytes(trace.Destination) is var subject && !SubjectRules.IsReservedForServers(subject)
-            && Connection.Permissions?.AllowPublish(subject) != false);
+            && (Connection.Permissions is not { } permissions
+                || (permissions.AllowPublish(subject) && Connection.Account.Router.Tree.GrantsDestinations(permissions, subject))));
 
     private ProtocolError Subscribe(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> queueGroup, ReadOnlySpan<byte> sid)
     {
@@ -270,7 +271,8 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
             return true;
         }
 
-        return !IsAnsweredByServer(command.ReplyTo) || !(permissions.MayAnswer || IsAnsweredByServer(command.Subject)) || permissions.Grants(command.ReplyTo);
+        return !IsAnsweredByServer(command.ReplyTo) || !(permissions.MayAnswer || IsAnsweredByServer(command.Subject))
+            || (permissions.Grants(command.ReplyTo) && Connection.Account.Router.Tree.GrantsDestinations(permissions, command.ReplyTo));
     }
 
     private bool IsAnsweredByServer(ReadOnlySpan<byte> subject)

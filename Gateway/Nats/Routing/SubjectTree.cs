@@ -138,6 +138,11 @@ internal sealed class SubjectTree
             ? destinations.Count > 0 && !mappings.HasRandomTokens(subject) && !destinations.Exists(one => permissions.WouldAllowPublish(one.Subject))
             : !permissions.WouldAllowPublish(subject));
 
+    /// <summary>Whether permissions grant all subjects to which a mapping may send a message that the server publishes for a client.</summary>
+    public bool GrantsDestinations(ConnectionPermissions permissions, ReadOnlySpan<byte> subject) =>
+        _mappings is not { } mappings || permissions.Granted.Publish.AreUnrestricted || mappings.FindDestinations(subject) is not { } destinations
+        || (!mappings.HasRandomTokens(subject) && destinations.TrueForAll(one => permissions.Grants(one.Subject)));
+
     /// <summary>The match for a client's message: only the mapping, if the subject has one.</summary>
     public MatchResult MatchPublished(ReadOnlySpan<byte> subject) =>
         _mappings?.Find(subject) is { } mapping ? new MatchResult(subject.ToArray(), [], [], [mapping], []) : Match(subject);

@@ -68,6 +68,28 @@ public sealed class MessageTraceTests
         Assert.Equal("orders.01", JsonElement.Parse((await events.NextAsync()).Payload).GetProperty("events")[0].GetProperty("subj").GetString());
     }
 
+    /// <summary>The server sends events and answers with all rights, and mappings apply to them.</summary>
+    [Theory]
+    [InlineData("secret", true)]
+    [InlineData("secret.{{random(2)}}", true)]
+    [InlineData("open", false)]
+    public async Task EventsAndAnswers_AreNotMappedToADeniedSubject(string mapped, bool isRefused)
+    {
+        await using var server = await ReloadingServer.StartAsync(ServerKind.Gateway, $$"""
+            accounts { A {
+              users: [ { user: a, password: a, permissions { publish { deny: [ secret, secret.1, "$SYS.secret" ] } } } ]
+              mappings { path: "{{mapped}}", answers: "$SYS.{{(isRefused ? "secret" : "open")}}" }
+            } }
+            """);
+        await using var client = await NatsConnection.ConnectAsync(server.Port, user: "a");
+
+        client.Send(Operations.PublishWithHeaders("orders.1", Headers(isProbe: true), "traced"u8));
+        client.Publish("$SYS.REQ.USER.INFO", [], "answers");
+
+        await client.RoundTripAsync();
+        Assert.Equal(isRefused ? 2 : 0, client.Errors.Count(static error => error.Contains("Permissions Violation", StringComparison.Ordinal)));
+    }
+
     private static string Headers(bool isProbe) => $"NATS/1.0\r\nNats-Trace-Dest: path\r\n{(isProbe ? "Nats-Trace-Only: true\r\n" : "")}\r\n";
 
     /// <summary>The types of an event's steps, with the kind of their connections: 0 for a client, 1 for a route.</summary>
