@@ -48,6 +48,7 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
             if (tick % CacheIntervals == 0)
             {
                 store?.AgeCache();
+                buffers.Age();
                 Sweep(isAtRest: steps > 0);
             }
 

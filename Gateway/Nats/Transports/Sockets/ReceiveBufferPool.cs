@@ -21,6 +21,9 @@ public sealed class ReceiveBufferPool : MemoryPool<byte>, IMemoryPoolFactory<byt
     /// <summary>The block that came back last is still in the processor's cache.</summary>
     private readonly Stack<Block> _idle = new();
 
+    /// <summary>The fewest idle blocks since the last <see cref="Age"/>.</summary>
+    private int _unusedCount;
+
     public override int MaxBufferSize => BlockBytes;
 
     /// <summary>All listeners of Kestrel share this pool.</summary>
@@ -33,7 +36,7 @@ public sealed class ReceiveBufferPool : MemoryPool<byte>, IMemoryPoolFactory<byt
         {
             if (_idle.TryPop(out var block))
             {
-                block.IsRented = true;
+                (block.IsRented, _unusedCount) = (true, Math.Min(_unusedCount, _idle.Count));
                 return block;
             }
         }
@@ -47,6 +50,21 @@ public sealed class ReceiveBufferPool : MemoryPool<byte>, IMemoryPoolFactory<byt
         lock (_gate)
         {
             _idle.Clear();
+            _unusedCount = 0;
+        }
+    }
+
+    /// <summary>Gives up as many blocks as were not needed since the last call. One burst fills the pool, and a server may never be at rest.</summary>
+    public void Age()
+    {
+        lock (_gate)
+        {
+            for (; _unusedCount > 0; _unusedCount--)
+            {
+                _idle.Pop();
+            }
+
+            _unusedCount = _idle.Count;
         }
     }
 
