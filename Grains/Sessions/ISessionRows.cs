@@ -5,8 +5,8 @@ namespace Bayou.Grains.Sessions;
 /// <summary>Reads the stored states of all sessions at once, which grains cannot.</summary>
 public interface ISessionRows
 {
-    /// <summary>Whether sessions can vanish while the server runs, as in a failover of a database.</summary>
-    bool MayBeLost => false;
+    /// <summary>Whether the sessions are in a database. In its failover they can vanish while the server runs.</summary>
+    bool AreInDatabase => false;
 
     /// <summary>Client ids with the state of their sessions, as it was serialized.</summary>
     Task<IReadOnlyList<KeyValuePair<string, ReadOnlyMemory<byte>>>> ReadAsync();

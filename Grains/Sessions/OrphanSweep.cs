@@ -25,7 +25,7 @@ public sealed partial class OrphanSweep(
     public async Task RunAsync(CancellationToken cancellation)
     {
         await SweepAllAsync(cancellation);
-        while (sessions.MayBeLost)
+        while (sessions.AreInDatabase)
         {
             var beats = Math.Clamp(options.HeartbeatFailCount, 0, 100) + 1;
             await Task.Delay(TimerRange.Fit(TimerRange.Fit(options.HeartbeatInterval) * beats), time, cancellation);

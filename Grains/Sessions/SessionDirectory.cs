@@ -6,8 +6,8 @@ namespace Bayou.Grains.Sessions;
 /// <summary>Lists the open sessions.</summary>
 public sealed class SessionDirectory(ISessionRows rows, IGrainStorageSerializer serializer)
 {
-    /// <inheritdoc cref="ISessionRows.MayBeLost"/>
-    public bool MayBeLost => rows.MayBeLost;
+    /// <inheritdoc cref="ISessionRows.AreInDatabase"/>
+    public bool AreInDatabase => rows.AreInDatabase;
 
     /// <summary>Writes and reads a dummy session, so that the first client does not wait for that code to load.</summary>
     public void WarmUp() => serializer.Deserialize<SessionState>(serializer.Serialize(new SessionState { Channels = ["rehearsal"] }));

@@ -1,4 +1,5 @@
 using Bayou.Grains.Interfaces;
+using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records.Retries;
@@ -37,15 +38,20 @@ public sealed partial class SessionRecovery(
     /// </summary>
     public async Task EndRolledBackAsync()
     {
-        var clients = (await sessions.ListAsync()).Where(static session => !session.Value.ConnId.IsNone).Select(static session => session.Key).ToList();
-        foreach (var some in clients.Chunk(Parallelism))
-        {
-            await Task.WhenAll(some.Select(client => grains.GetGrain<IClientGrain>(client).CloseAsync(expected: null)));
-        }
-
+        var clients = (await sessions.ListAsync()).Where(static session => !session.Value.ConnId.IsNone).ToList();
+        await EndAsync(clients, isLatest: true);
         if (clients.Count > 0)
         {
             LogRolledBack(clients.Count);
+        }
+    }
+
+    /// <summary>Ends sessions, and with <paramref name="isLatest"/> whichever their clients have now.</summary>
+    internal async Task EndAsync(IEnumerable<KeyValuePair<string, SessionState>> listed, bool isLatest)
+    {
+        foreach (var some in listed.Chunk(Parallelism))
+        {
+            await Task.WhenAll(some.Select(one => grains.GetGrain<IClientGrain>(one.Key).CloseAsync(isLatest ? null : new SessionEpoch(one.Value.Epoch))));
         }
     }
 

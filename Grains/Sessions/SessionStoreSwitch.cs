@@ -1,5 +1,3 @@
-using Bayou.Grains.Interfaces;
-using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Metadata;
 using Bayou.Grains.Replicas;
 using Microsoft.Extensions.Logging;
@@ -11,12 +9,9 @@ namespace Bayou.Grains.Sessions;
 /// their end tells their clients. A row of the metadata names the store in use; a cluster that never had a database has none.
 /// </summary>
 public sealed partial class SessionStoreSwitch(
-    ReplicaHost host, SessionDirectory sessions, IGrainFactory grains, ILogger<SessionStoreSwitch> logger)
+    ReplicaHost host, SessionDirectory sessions, SessionRecovery recovery, ILogger<SessionStoreSwitch> logger)
 {
     private const string Key = "session-store";
-
-    /// <summary>Grain calls under way at a time.</summary>
-    private const int Parallelism = 64;
 
     private static readonly byte[] Database = "database"u8.ToArray();
     private static readonly byte[] Servers = "servers"u8.ToArray();
@@ -24,7 +19,7 @@ public sealed partial class SessionStoreSwitch(
     /// <summary>Ends the sessions from before a switch. Each server does this before it serves, so all sessions are old until the row is written.</summary>
     public async Task EndEarlierSessionsAsync()
     {
-        var (own, row) = (sessions.MayBeLost ? Database : Servers, await host.Metadata.ReadRowAsync(Key));
+        var (own, row) = (sessions.AreInDatabase ? Database : Servers, await host.Metadata.ReadRowAsync(Key));
         if (own.AsSpan().SequenceEqual((row?.Value ?? Servers).Span))
         {
             return;
@@ -48,11 +43,7 @@ public sealed partial class SessionStoreSwitch(
             return;
         }
 
-        foreach (var some in earlier.Chunk(Parallelism))
-        {
-            await Task.WhenAll(some.Select(session => grains.GetGrain<IClientGrain>(session.Key).CloseAsync(new SessionEpoch(session.Value.Epoch))));
-        }
-
+        await recovery.EndAsync(earlier, isLatest: false);
         LogEnded(earlier.Count);
     }
 

@@ -12,7 +12,7 @@ namespace Bayou.Silo.Gateways;
 /// <summary>
 /// Starts the streaming side of a gateway once silos can be called, and stops it before the Orleans client stops. Core NATS does not wait for it.
 /// </summary>
-internal sealed class GatewayStreaming(
+internal sealed partial class GatewayStreaming(
     StanGateway gateway, EncryptionGuard encryption, IGrainFactory grains, SiloFinder silos, SiloKeys keys, ServerOptions options, Action<string> leave,
     ILoggerFactory loggers, TimeProvider time, JetStreamGateway? jetStream = null) : ILifecycleParticipant<IClusterClientLifecycle>, IDisposable
 {
@@ -46,7 +46,7 @@ internal sealed class GatewayStreaming(
             ? inbox
             : throw new InvalidDataException($"A session's ack inbox is none: {pair.Value}.")));
         var stopping = _stopping.Token;
-        _ = WatchLoop.RunAsync(() => LeaveIfKeyIsOutdatedAsync(stopping), OnFailure, time, stopping);
+        _ = WatchLoop.RunAsync(() => LeaveIfKeyIsOutdatedAsync(stopping), failure => LogKeyNotCompared(_logger, failure), time, stopping);
         gateway.Serve();
         if (jetStream is not null)
         {
@@ -93,4 +93,7 @@ internal sealed class GatewayStreaming(
             ServerLog.WaitsForSilos(_logger, options.Streaming.ClusterId, silos.ToString(), _trouble);
         }
     }
+
+    [LoggerMessage(5125, LogLevel.Warning, "A server has another encryption key than this gateway, and asking the cluster which is in force failed, retrying")]
+    private static partial void LogKeyNotCompared(ILogger logger, Exception exception);
 }

@@ -15,7 +15,7 @@ internal sealed class PostgresSessions(NpgsqlDataSource database, StreamingOptio
         WHERE ServiceId = $1 AND GrainTypeString = $2 AND starts_with(GrainIdExtensionString, $3) AND PayloadBinary IS NOT NULL
         """;
 
-    public bool MayBeLost => true;
+    public bool AreInDatabase => true;
 
     public async Task<IReadOnlyList<KeyValuePair<string, ReadOnlyMemory<byte>>>> ReadAsync()
     {

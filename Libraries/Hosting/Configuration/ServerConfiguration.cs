@@ -97,7 +97,7 @@ internal static class ServerConfiguration
         {
             report.AddWarning(entry.Location, isOfNatsAlone
                 ? $"{entry.Key} counts only as a variable. To have the streaming setting of that name too, write it into a streaming block"
-                : $"{entry.Key} is a variable, and also counts as a streaming setting, since an earlier release has made the store with it");
+                : $"{entry.Key} is a variable, and also counts as a streaming setting, since an earlier release may have made the store with it");
         }
 
         var options = ReadLayers(report, isOfNatsAlone);
