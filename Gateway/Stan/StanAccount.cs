@@ -11,7 +11,11 @@ namespace Bayou.Gateway.Stan;
 /// <param name="Deliveries">Delivers messages to the clients.</param>
 /// <param name="Requests">Sends heartbeats to the clients.</param>
 internal sealed record StanAccount(
-    StanKeys Keys, SubjectRouter Router, SessionCache Sessions, InternalPublishers Replies, StanDeliveries Deliveries, InboxRequests Requests);
+    StanKeys Keys, SubjectRouter Router, SessionCache Sessions, InternalPublishers Replies, StanDeliveries Deliveries, InboxRequests Requests)
+{
+    /// <summary>Leaves out the subjects that the account imports, since their exporter answers them. Null for an account that can import none.</summary>
+    public SubjectPredicate? IsOwn { get; init; }
+}
 
 /// <summary>Maps the names that one account's clients use to the cluster's names.</summary>
 public sealed class StanKeys(string account)

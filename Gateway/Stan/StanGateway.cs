@@ -257,7 +257,10 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             new SessionCache(_grains, () => _registration.IsCurrent, _time, keys) { Timeout = _partition is null ? TimeSpan.Zero : Partition.Timeout },
             replies,
             new StanDeliveries(_subjects, replies, _traffic, _time, _logger, new StoredPayloads(_cipher)),
-            new InboxRequests(Id, replies, router, _time));
+            new InboxRequests(Id, replies, router, _time))
+        {
+            IsOwn = account == _accounts.Global ? null : subject => !account.HasImported(subject),
+        };
     }
 
     private void ForgetSessions()
@@ -277,7 +280,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         var publishes = new PublishSubscriber(rights, account.Sessions, account.Replies, channels, _backlog, _service, _traffic, _logger, _partition, _claims);
         if (_partition is { } partition)
         {
-            ListenFor(partition, publishes, account.Router);
+            ListenFor(partition, publishes, account);
         }
         else
         {
@@ -316,10 +319,10 @@ public sealed class StanGateway : ILocalGateway, IDisposable
 
     private void Keep(StanAccount account, string subject, IInternalSubscriber subscriber)
     {
-        _service.Keep(subject, subscriber, router: account.Router);
+        _service.Keep(subject, subscriber, account.IsOwn, router: account.Router);
         if (_otherClusters is { } others)
         {
-            _service.Keep(subject, others.Guard(subscriber, replies: null), scope: InterestScope.OtherClustersAlone, router: account.Router);
+            _service.Keep(subject, others.Guard(subscriber, replies: null), account.IsOwn, InterestScope.OtherClustersAlone, account.Router);
         }
     }
 
@@ -344,11 +347,11 @@ public sealed class StanGateway : ILocalGateway, IDisposable
         {
             // A request may have waited for the start, in which a group has turned up.
             var requests = Requests(account, request => _claims?.Left.Group.Length > 0 ? Task.CompletedTask : handle(request), refusal, afterPublishes);
-            _service.Offer(subject, requests, router: account.Router);
+            _service.Offer(subject, requests, account.IsOwn, router: account.Router);
             if (_otherClusters is { } others)
             {
                 var guarded = others.Guard(requests, subject == _subjects.Discover ? account.Replies : null);
-                _service.Offer(subject, guarded, scope: InterestScope.OtherClustersAlone, router: account.Router);
+                _service.Offer(subject, guarded, account.IsOwn, InterestScope.OtherClustersAlone, account.Router);
             }
         }
     }
@@ -372,7 +375,7 @@ public sealed class StanGateway : ILocalGateway, IDisposable
     /// <summary>
     /// Subscribes only to the partition's own channels, so that a publisher to a channel that no server serves gets no-responders from core NATS.
     /// </summary>
-    private void ListenFor(Partition partition, PublishSubscriber publishes, SubjectRouter router)
+    private void ListenFor(Partition partition, PublishSubscriber publishes, StanAccount account)
     {
         var prefixLength = Encoding.UTF8.GetByteCount(_subjects.PublishPrefix) + 1;
         for (var i = 0; i < partition.Channels.Count; i++)
@@ -381,8 +384,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             _service.Offer(
                 $"{_subjects.PublishPrefix}.{partition.Channels[place]}",
                 publishes,
-                subject => partition.PlaceOf(Encoding.UTF8.GetString(subject[prefixLength..])) == place,
-                router: router);
+                subject => partition.PlaceOf(Encoding.UTF8.GetString(subject[prefixLength..])) == place && account.IsOwn?.Invoke(subject) != false,
+                router: account.Router);
         }
 
         // The subject of a delayed publish ends in its delay, and so may match no entry. Other servers are not told, or they would always have a responder.
@@ -390,8 +393,8 @@ public sealed class StanGateway : ILocalGateway, IDisposable
             _subjects.PublishPrefix + ".>",
             publishes,
             subject => subject.IndexOf((byte)'/') is var slash && slash > prefixLength && partition.Owns(subject[prefixLength..slash])
-                && !partition.Owns(subject[prefixLength..]),
+                && !partition.Owns(subject[prefixLength..]) && account.IsOwn?.Invoke(subject) != false,
             InterestScope.Local,
-            router);
+            account.Router);
     }
 }

@@ -5,18 +5,23 @@ using Bayou.Records;
 namespace Bayou.Gateway.Accounts;
 
 /// <summary>
-/// Finds cycles among the imports of all accounts. An import leads on to those imports of its exporter whose subjects overlap its own; a message on a path that
-/// returns to its start would circle for ever. There may be thousands of imports, so each account has a tree of their subjects.
+/// Finds cycles among the imported services of all accounts. An import leads on to those of its exporter whose subjects overlap its own. Streams form none,
+/// since their messages pass one import at most. There may be thousands of imports, so each account has a tree of their subjects.
 /// </summary>
 internal sealed class ImportGraph
 {
-    private readonly Dictionary<(string Account, bool IsService), PatternTree<ImportOptions>> _trees = [];
+    private readonly Dictionary<string, PatternTree<ImportOptions>> _trees = new(StringComparer.Ordinal);
 
     public void Add(string importer, ImportOptions import)
     {
-        if (!_trees.TryGetValue((importer, import.IsService), out var tree))
+        if (!import.IsService)
         {
-            _trees[(importer, import.IsService)] = tree = new PatternTree<ImportOptions>();
+            return;
+        }
+
+        if (!_trees.TryGetValue(importer, out var tree))
+        {
+            _trees[importer] = tree = new PatternTree<ImportOptions>();
         }
 
         tree.Add(LocalPattern(import), import);
@@ -27,7 +32,7 @@ internal sealed class ImportGraph
     {
         var local = LocalPattern(import);
         var seen = new HashSet<ImportOptions>(ReferenceEqualityComparer.Instance);
-        var ahead = new Stack<ImportOptions>([import]);
+        var ahead = new Stack<ImportOptions>(import.IsService ? [import] : []);
         while (ahead.TryPop(out var next))
         {
             if (next.Account == importer && Wildcards.Intersect(local, next.Subject) is not null)
@@ -49,7 +54,7 @@ internal sealed class ImportGraph
 
     /// <summary>Finds the exporter's own imports whose local subjects overlap the subject of this import.</summary>
     private IEnumerable<ImportOptions> FindNext(ImportOptions import) =>
-        _trees.TryGetValue((import.Account, import.IsService), out var tree) ? tree.FindOverlapping(import.Subject) : [];
+        _trees.TryGetValue(import.Account, out var tree) ? tree.FindOverlapping(import.Subject) : [];
 
     /// <summary>The subject in the importer's account, with placeholders such as <c>$1</c> turned into wildcards.</summary>
     private static string LocalPattern(ImportOptions import) =>

@@ -25,7 +25,11 @@ internal static partial class SqlSource
         ["connect_timeout"] = "Timeout",
         ["application_name"] = "Application Name",
         ["search_path"] = "Search Path",
+        ["options"] = "Options",
     };
+
+    /// <summary>The variables with an address. Npgsql reads those with the login by itself.</summary>
+    private static readonly (string Key, string Variable)[] Address = [("host", "PGHOST"), ("port", "PGPORT"), ("dbname", "PGDATABASE")];
 
     /// <summary>Settings of nats-streaming-server's sockets, driver and sessions, in any letter case. Bayou has its own time limits and encodings.</summary>
     private static readonly HashSet<string> Ignored = new(
@@ -41,13 +45,15 @@ internal static partial class SqlSource
     /// </summary>
     /// <param name="source">The address as it was given to the server.</param>
     /// <param name="unlessSaid">The <c>sslmode</c> if neither the source nor the environment (PGSSLMODE) has one; the default is the old driver's.</param>
+    /// <param name="variables">Reads the environment; null for that of the process.</param>
     /// <exception cref="SourceException">The source has none of these formats.</exception>
-    public static string ToConnectionString(string source, SslMode unlessSaid = SslMode.Require)
+    public static string ToConnectionString(string source, SslMode unlessSaid = SslMode.Require, Func<string, string?>? variables = null)
     {
         try
         {
-            return Schemes.Any(scheme => source.StartsWith(scheme, StringComparison.OrdinalIgnoreCase)) ? FromPairs(PairsOf(new Uri(source)), unlessSaid)
-                : PairsOf(source) is { } pairs ? FromPairs(pairs, unlessSaid)
+            var isUrl = Schemes.Any(scheme => source.StartsWith(scheme, StringComparison.OrdinalIgnoreCase));
+            return (isUrl ? [.. PairsOf(new Uri(source))] : PairsOf(source)) is { } pairs
+                ? FromPairs(pairs, unlessSaid, variables ?? Environment.GetEnvironmentVariable)
                 : source.Contains(';', StringComparison.Ordinal) ? new NpgsqlConnectionStringBuilder(source).ConnectionString
                 : throw new FormatException("It is none of the three.");
         }
@@ -108,12 +114,18 @@ internal static partial class SqlSource
         $"The database is given with an unknown setting{(followsPassword ? " after the password" : $", {key}")}. "
             + $"Known settings: {string.Join(", ", Names.Keys)}.");
 
-    private static string FromPairs(IEnumerable<(string Key, string Value)> pairs, SslMode unlessSaid)
+    private static string FromPairs(List<(string Key, string Value)> pairs, SslMode unlessSaid, Func<string, string?> variables)
     {
         var settings = new NpgsqlConnectionStringBuilder { Host = "localhost", SslMode = unlessSaid };
-        if (Environment.GetEnvironmentVariable("PGSSLMODE") is { Length: > 0 } mode)
+        if (variables("PGSSLMODE") is { Length: > 0 } mode)
         {
             settings.SslMode = ModeOf(mode);
+        }
+
+        // Only as a whole: releases have ignored these variables, and a stray PGDATABASE must not lead their stores into an empty database.
+        if (variables("PGHOST") is { Length: > 0 } && !pairs.Exists(static pair => pair is ("host", [_, ..])))
+        {
+            pairs.InsertRange(0, Address.Select(part => (part.Key, variables(part.Variable) ?? "")));
         }
 
         var followsPassword = false;
@@ -127,7 +139,7 @@ internal static partial class SqlSource
             }
         }
 
-        SettleEncryption(settings);
+        SettleEncryption(settings, variables("PGSSLROOTCERT"));
         return settings.ConnectionString;
     }
 
@@ -137,7 +149,7 @@ internal static partial class SqlSource
             : throw new SourceException($"The sslmode of the database is disable, allow, prefer, require, verify-ca or verify-full, not \"{value}\"");
 
     /// <summary>Resolves the TLS settings that depend on each other as the old driver did, which Npgsql does not.</summary>
-    private static void SettleEncryption(NpgsqlConnectionStringBuilder settings)
+    private static void SettleEncryption(NpgsqlConnectionStringBuilder settings, string? usualRoot)
     {
         if (settings.Host!.StartsWith('/'))
         {
@@ -145,7 +157,7 @@ internal static partial class SqlSource
             settings.SslMode = SslMode.Disable;
         }
 
-        if (settings.SslMode == SslMode.Require && File.Exists(settings.RootCertificate ?? Environment.GetEnvironmentVariable("PGSSLROOTCERT")))
+        if (settings.SslMode == SslMode.Require && File.Exists(settings.RootCertificate ?? usualRoot))
         {
             settings.SslMode = SslMode.VerifyCA;
         }

@@ -31,6 +31,23 @@ public sealed class SqlSourceTests
         Assert.Equal("mine", new NpgsqlConnectionStringBuilder(SqlSource.ToConnectionString(source)).SearchPath);
 
     [Theory]
+    [InlineData("host=db options='-c search_path=mine'")]
+    [InlineData("postgres://db/old?options=-c%20search_path%3Dmine")]
+    public void OptionsOfTheSession_ArePassedOn(string source) =>
+        Assert.Equal("-c search_path=mine", new NpgsqlConnectionStringBuilder(SqlSource.ToConnectionString(source)).Options);
+
+    [Theory]
+    [InlineData("user=stan", "far", 5433, "old", SslMode.Allow)]
+    [InlineData("postgres:///mine?sslmode=disable", "far", 5433, "mine", SslMode.Disable)]
+    [InlineData("host=db", "db", 5432, null, SslMode.Allow)]
+    public void SourceWithoutAHost_HasItsAddressFromTheEnvironment(string source, string host, int port, string? database, SslMode mode)
+    {
+        Dictionary<string, string> variables = new() { ["PGHOST"] = "far", ["PGPORT"] = "5433", ["PGDATABASE"] = "old", ["PGSSLMODE"] = "allow" };
+        var settings = new NpgsqlConnectionStringBuilder(SqlSource.ToConnectionString(source, SslMode.Prefer, variables.GetValueOrDefault));
+        Assert.Equal((host, port, database, mode), (settings.Host, settings.Port, settings.Database, settings.SslMode));
+    }
+
+    [Theory]
     [InlineData("password='a secret;' dbname=old", "a secret;")]
     [InlineData("password=ab;cd dbname=old", "ab;cd")]
     [InlineData("postgres://stan:a%20b%3Bc@db/old", "a b;c")]

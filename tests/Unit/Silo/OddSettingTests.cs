@@ -19,6 +19,14 @@ public sealed class OddSettingTests
     public void EmptyClusterFlag_TurnsTheClusterOff() => Assert.Null(Options("cluster { name: c, port: 6222 }", "--cluster", "").Gateway.Cluster);
 
     [Theory]
+    [InlineData("authorization { permissions { import: old } }", "old")]
+    [InlineData("authorization { default_permissions { publish: old } }", "old")]
+    [InlineData("permissions { import: new }, authorization { permissions { import: old } }", "new")]
+    [InlineData("authorization { permissions { import: old } }, permissions { import: new }", "new")]
+    public void PermissionsInTheLoginOfRoutes_HoldUnlessTheClusterHasItsOwn(string settings, string imported) =>
+        Assert.Equal([imported], Options($"cluster {{ name: c, port: 6222, {settings} }}").Gateway.Cluster!.Permissions!.Publish.Allow);
+
+    [Theory]
     [InlineData(false, 1)]
     [InlineData(true, 2)]
     public void IncludeWithALeadingSlash_IsBelowItsFile_UnlessThatPathExists(bool exists, int port)

@@ -4,7 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace Bayou.Gateway.Logins.Operators;
 
-/// <summary>The JSON of JWTs. Claims are never changed, but their properties have <c>set</c>, which <see cref="TakeNullForNothing"/> wraps.</summary>
+/// <summary>The JSON of JWTs. Claims are never changed, but their properties have <c>set</c>, so that those left out keep their defaults.</summary>
 [JsonSourceGenerationOptions(
     GenerationMode = JsonSourceGenerationMode.Metadata,
     PropertyNamingPolicy = JsonKnownNamingPolicy.SnakeCaseLower,
@@ -24,29 +24,9 @@ namespace Bayou.Gateway.Logins.Operators;
 internal sealed partial class JwtJson : JsonSerializerContext
 {
     /// <summary>Made at its first use, since <see cref="Default"/> is set by an initializer of the generated part.</summary>
-    private static JsonSerializerOptions Reading =>
-        field ??= new(Default.Options) { RespectNullableAnnotations = true, TypeInfoResolver = Default.WithAddedModifier(TakeNullForNothing) };
+    private static JsonSerializerOptions Reading => field ??= new(Default.Options) { RespectNullableAnnotations = true, AllowTrailingCommas = true };
 
     public static JsonTypeInfo<T> ToRead<T>() => Reading.GetTypeInfo<T>();
 
     public static JsonTypeInfo<T> ToWrite<T>() => Default.Options.GetTypeInfo<T>();
-
-    /// <summary>Treats null as the default value of a property, because the NATS tools write empty lists and records as null.</summary>
-    private static void TakeNullForNothing(JsonTypeInfo type)
-    {
-        // The generator takes the claims for nullable, since their type is a parameter.
-        foreach (var property in type.Properties.Where(static property => property is { Set: not null, PropertyType.IsValueType: false }
-            && (!property.IsSetNullable || property.PropertyType.IsAssignableTo(typeof(IClaims)))))
-        {
-            var set = property.Set!;
-            property.IsSetNullable = true;
-            property.Set = (target, value) =>
-            {
-                if (value is not null)
-                {
-                    set(target, value);
-                }
-            };
-        }
-    }
 }

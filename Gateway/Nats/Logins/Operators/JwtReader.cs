@@ -77,31 +77,36 @@ internal static class JwtReader
     private static Header ReadHeader(string part) => part == UsualHeader ? Usual : Parse<Header>(Base64Url.DecodeFromChars(part));
 
     private static T Parse<T>(ReadOnlySpan<byte> json) =>
-        typeof(T) != typeof(Jwt<UnreadAccountClaims>) && HasEmptyItems(json)
-            ? throw new JsonException()
-            : JsonSerializer.Deserialize(json, JwtJson.ToRead<T>()) ?? throw new JsonException();
+        JsonSerializer.Deserialize(WithoutNulls(json, mayHaveEmptyItems: typeof(T) == typeof(Jwt<UnreadAccountClaims>)), JwtJson.ToRead<T>())
+            ?? throw new JsonException();
 
-    /// <summary>Whether any list contains null, which would be an entry without a subject.</summary>
-    private static bool HasEmptyItems(ReadOnlySpan<byte> json)
+    /// <summary>Blanks out each property that is null, with the comma behind it. Tools write null for what is not set, and nats-server passes over it.</summary>
+    /// <exception cref="JsonException">A list contains null, which would be an entry without a subject.</exception>
+    private static ReadOnlySpan<byte> WithoutNulls(ReadOnlySpan<byte> json, bool mayHaveEmptyItems)
     {
-        var reader = new Utf8JsonReader(json);
-        var lists = new Stack<bool>();
-        while (reader.Read())
+        if (json.IndexOf("null"u8) < 0)
         {
-            switch (reader.TokenType)
-            {
-                case JsonTokenType.StartArray or JsonTokenType.StartObject:
-                    lists.Push(reader.TokenType == JsonTokenType.StartArray);
-                    break;
-                case JsonTokenType.EndArray or JsonTokenType.EndObject:
-                    lists.Pop();
-                    break;
-                case JsonTokenType.Null when lists.TryPeek(out var isList) && isList:
-                    return true;
-            }
+            return json;
         }
 
-        return false;
+        var reader = new Utf8JsonReader(json);
+        var (copy, name) = ((byte[]?)null, -1);
+        while (reader.Read())
+        {
+            if (reader.TokenType == JsonTokenType.Null && name >= 0)
+            {
+                var rest = json[(int)reader.BytesConsumed..].TrimStart(" \t\r\n"u8);
+                (copy ??= json.ToArray()).AsSpan(name..(json.Length - rest.Length + (rest is [(byte)',', ..] ? 1 : 0))).Fill((byte)' ');
+            }
+            else if (reader.TokenType == JsonTokenType.Null && !mayHaveEmptyItems)
+            {
+                throw new JsonException();
+            }
+
+            name = reader.TokenType == JsonTokenType.PropertyName ? (int)reader.TokenStartIndex : -1;
+        }
+
+        return copy ?? json;
     }
 
     internal sealed record Header

@@ -6,7 +6,8 @@ namespace Bayou.Hosting.Configuration.Schema;
 /// <summary><c>cluster { }</c>: how the server joins others. Only a port turns clustering on; the other keys alone do not.</summary>
 internal static class ClusterSchema
 {
-    private sealed record Credentials(string? User = null, string? Password = null, TimeSpan? Timeout = null, string? Other = null);
+    private sealed record Credentials(
+        string? User = null, string? Password = null, TimeSpan? Timeout = null, string? Other = null, UserPermissions? Permissions = null);
 
     private static readonly OptionSchema<Credentials> AuthorizationKeys = new(
         Option.String<Credentials>("user", (c, value) => c with { User = value }).Or("username")
@@ -19,6 +20,9 @@ internal static class ClusterSchema
         Option.Seconds<Credentials>("timeout", (c, value) => c with { Timeout = value })
             .Means("Seconds another server has to log in. With `tls`, the default is one second more than its `timeout`.", "2")
             .ReloadsRoutes("AuthTimeout", "authorization timeout"),
+        Option.Block<Credentials>("permissions", PermissionSchema.Routes, static (c, entry, reader) => c with { Permissions = ReadPermissions(entry, reader) })
+            .Or("default_permissions", "default_permission")
+            .Means("The former place of `cluster.permissions`, which holds if both are there.").ReloadsRoutes("Permissions"),
         Option.Wrong<Credentials>("token", "cluster.authorization has no token: use user and password"),
         Option.Wrong<Credentials>("users", "cluster.authorization has no users: use user and password"));
 
@@ -45,7 +49,7 @@ internal static class ClusterSchema
         TlsSchema.Routes,
         Option.Block<ServerOptions>("permissions", PermissionSchema.Routes, static (o, entry, reader) => o with
         {
-            Cluster = o.Cluster with { Permissions = reader.ReadBlock(PermissionSchema.Routes, entry, "permissions", new UserPermissions()) },
+            Cluster = o.Cluster with { Permissions = ReadPermissions(entry, reader) },
         })
             .Means("Subjects that go from server to server. Default: all.").ReloadsRoutes("Permissions"),
         Option.NotYet<ServerOptions>("connect_backoff", OptionType.Boolean),
@@ -56,6 +60,9 @@ internal static class ClusterSchema
         Option.NotYet<ServerOptions>("ping_max", OptionType.Integer),
         Option.NotYet<ServerOptions>("write_deadline", OptionType.Duration),
         Option.NotYet<ServerOptions>("write_timeout", OptionType.String));
+
+    private static UserPermissions ReadPermissions(ConfigEntry entry, SchemaReader reader) =>
+        reader.ReadBlock(PermissionSchema.Routes, entry, "permissions", new UserPermissions());
 
     private static ServerOptions SetListen(ServerOptions options, object value, ConfigEntry entry, SchemaReader reader)
     {
@@ -70,7 +77,7 @@ internal static class ClusterSchema
     private static ServerOptions SetAuthorization(ServerOptions options, ConfigEntry entry, SchemaReader reader)
     {
         var given = reader.ReadBlock(AuthorizationKeys, entry, "authorization", new Credentials());
-        var cluster = options.Cluster;
+        var cluster = options.Cluster with { Permissions = options.Cluster.Permissions ?? given.Permissions };
         cluster = cluster with { User = given.User ?? cluster.User, Password = given.Password ?? cluster.Password, OtherPassword = given.Other };
         return options with { Cluster = given.Timeout is { } timeout ? cluster with { AuthTimeout = timeout } : cluster };
     }

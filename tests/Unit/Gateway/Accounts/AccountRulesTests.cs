@@ -28,6 +28,9 @@ public sealed class AccountRulesTests
         "imports: [ { service: { account: A, subject: a }, to: x }, { service: { account: A, subject: b }, to: x } ]", "it is imported twice")]
     [InlineData("exports: [ { service: a } ], imports: [ { service: { account: B, subject: b }, to: a } ]",
         "exports: [ { service: b } ], imports: [ { service: { account: A, subject: a }, to: b } ]", "the imports form a loop")]
+    [InlineData("exports: [ { stream: '>' } ], imports: [ { stream: { account: A, subject: '>' }, prefix: x } ]", "", null)]
+    [InlineData("exports: [ { stream: '>' } ], imports: [ { stream: { account: B, subject: '>' }, prefix: b } ]",
+        "exports: [ { stream: '>' } ], imports: [ { stream: { account: A, subject: '>' }, prefix: a } ]", null)]
     [InlineData("mappings: { a: b, 'c.*': [ { dest: 'd.$1', weight: 50% }, { destination: e, weight: 50 } ] }", "", null)]
     [InlineData("mappings: { a: [ { dest: b, weight: 60 }, { dest: c, weight: 50 } ] }", "", "weights add up to more than 100")]
     [InlineData("mappings: { a: { dest: b } }", "", "weight is missing for the destination \"b\"")]

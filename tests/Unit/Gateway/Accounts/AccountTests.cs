@@ -251,6 +251,27 @@ public sealed class AccountTests : IDisposable
         Assert.StartsWith("MSG price.v2 ", _east.Transport.Written, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void ImportedStream_IsNotImportedAgain_SoAccountsMayImportAllOfThemselvesAndOfEachOther()
+    {
+        _accounts.Apply(new GatewayOptions { Accounts = [Importing("EAST"), Importing("WEST")] });
+        _east.Subscribe(">");
+        _west.Subscribe(">");
+        var store = new Store();
+        _west.Connection.Account.Router.Replace([], [store.Capture("EAST.>")]);
+
+        Assert.Equal(4, Publish(_east, "a"));
+        Assert.Equal(["MSG EAST.a 1 0", "MSG a 1 0"], _east.Transport.Written.Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal));
+        Assert.Equal(("MSG EAST.a 1 0\r\n\r\n", "EAST.a"), (_west.Transport.Written, store.Subject));
+
+        static AccountOptions Importing(string name) => new()
+        {
+            Name = name,
+            Exports = [new() { Subject = ">" }],
+            Imports = [new() { Account = "EAST", Subject = ">", To = "EAST.>" }, new() { Account = "WEST", Subject = ">", To = "WEST.>" }],
+        };
+    }
+
     /// <summary>The check of the configuration does not see such a loop. With several exporters, each round would multiply the requests.</summary>
     [Fact]
     public void RequestThatMappingsLeadInALoop_PassesEachExportOnce()

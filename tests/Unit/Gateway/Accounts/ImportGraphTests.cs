@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Bayou.Unit.Gateway.Accounts;
 
-/// <summary>Loops of imports, compared with a search that looks at each pair of imports.</summary>
+/// <summary>Loops of imported services, compared with a search that looks at each pair of imports.</summary>
 public sealed class ImportGraphTests
 {
     private static readonly string[] Accounts = ["A", "B", "C"];
@@ -33,7 +33,7 @@ public sealed class ImportGraphTests
         Assert.InRange(loops, 100, 10_000);
 
         string Choose(string[] some) => some[random.Next(some.Length)];
-        ImportOptions Make() => new() { Account = Choose(Accounts), Subject = Choose(Subjects), To = Choose(Subjects), IsService = random.Next(4) == 0 };
+        ImportOptions Make() => new() { Account = Choose(Accounts), Subject = Choose(Subjects), To = Choose(Subjects), IsService = random.Next(4) != 0 };
     }
 
     [Fact]
@@ -41,9 +41,9 @@ public sealed class ImportGraphTests
     {
         var subject = string.Join('.', Enumerable.Repeat("a", 250_000));
         var graph = new ImportGraph();
-        graph.Add("B", new() { Account = "A", Subject = subject, To = subject });
+        graph.Add("B", new() { Account = "A", Subject = subject, To = subject, IsService = true });
 
-        Assert.True(graph.IsInCycle("A", new() { Account = "B", Subject = subject, To = subject }));
+        Assert.True(graph.IsInCycle("A", new() { Account = "B", Subject = subject, To = subject, IsService = true }));
     }
 
     private static bool IsInCycle(ImportOptions import, List<(string Importer, ImportOptions Import)> all)
@@ -52,7 +52,7 @@ public sealed class ImportGraphTests
         var ahead = new Queue<ImportOptions>([import]);
         while (ahead.TryDequeue(out var from))
         {
-            foreach (var (_, next) in all.Where(one => one.Importer == from.Account && one.Import.IsService == from.IsService
+            foreach (var (_, next) in all.Where(one => one.Importer == from.Account && one.Import.IsService && from.IsService
                 && Wildcards.Intersect(one.Import.To, from.Subject) is not null))
             {
                 if (reached.Add(next))

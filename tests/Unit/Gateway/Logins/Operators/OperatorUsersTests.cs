@@ -1,6 +1,7 @@
 using System.Buffers.Text;
 using System.Net;
 using System.Text;
+using System.Text.Json.Nodes;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Logins.Operators;
 using Bayou.Gateway.Protocol;
@@ -29,6 +30,17 @@ public sealed class OperatorUsersTests : IDisposable
         Assert.False(LogIn(_operator.SignUser(_user), signed: "another nonce").IsTrue());
         Assert.False(LogIn(_operator.SignUser(_user), signed: null).IsTrue());
         Assert.True(LogIn(_operator.SignUser(_user, new { bearer_token = true }), signed: null).IsTrue());
+    }
+
+    /// <summary>Libraries of other languages write null for what is not set, and nats-server passes over it.</summary>
+    [Theory]
+    [InlineData("""{"bearer_token":null,"subs":5}""")]
+    [InlineData("""{"subs":5, "times_location" : null ,"proxy_required":null}""")]
+    [InlineData("""{"resp":null,"pub":{"allow":null},"subs":5,"tags":["null"],"src":null,"times":null,"issuer_account":null}""")]
+    public void ClaimThatIsNull_CountsAsNotGiven(string claims)
+    {
+        var attempt = LogIn(_operator.SignUser(_user, JsonNode.Parse(claims)));
+        Assert.Equal((true, null, new AccountLimits { MaxSubscriptions = 5 }), (attempt.IsTrue(), attempt.Rules, attempt.Limits));
     }
 
     [Fact]
