@@ -65,9 +65,10 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
                 _program.Look();
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
             }
-            else if (steps is 2 or 8 || Environment.WorkingSet > settled + GrowthBytes)
+            else if (steps is 2 or 8 || (steps % CacheIntervals == 8 && Environment.WorkingSet > settled + GrowthBytes))
             {
-                // Compacts twice after work, since the grains and caches of finished work are released within half a minute.
+                // Compacts twice after work, since the grains and caches of finished work are released within half a minute. After that once a minute
+                // at most: a few messages a second bring the program's pages back at once, and each compaction pauses them.
                 _program.Release();
                 TryCompact();
                 TrimNativeMemory();

@@ -39,7 +39,9 @@ internal sealed class ProgramPages
         var (found, mapping) = (new HashSet<string>(StringComparer.Ordinal), "");
         foreach (var line in File.Exists(Mappings) ? File.ReadLines(Mappings) : [])
         {
-            if (line.Split(' ', 6, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) is [var first, var second, ..] words)
+            // Of the fields, which begin with a capital, only three matter. To split all of them would allocate many megabytes.
+            if (line is [< 'A' or > 'Z', ..] or ['A', 'n', ..] or ['S', 'w', ..] or ['V', ..]
+                && line.Split(' ', 6, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) is [var first, var second, ..] words)
             {
                 if (!first.EndsWith(':'))
                 {
