@@ -2,6 +2,7 @@ using System.Text;
 using Bayou.Gateway.Channels;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Grains.Shared.Headers;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 
@@ -31,7 +32,10 @@ internal sealed class RequestSubscriber(
         var subject = Encoding.UTF8.GetString(message.Subject);
 
         var request = new StreamingRequest(
-            publisher, connection, Encoding.UTF8.GetString(message.ReplyTo), message.Payload.ToArray(), replies, service.NewLimit());
+            publisher, connection, Encoding.UTF8.GetString(message.ReplyTo), message.Payload.ToArray(), replies, service.NewLimit())
+        {
+            IsOfOtherAccount = !HeaderBlock.Find(message.Headers, "Nats-Request-Info"u8).IsEmpty,
+        };
 
         // Captured here, on the read loop, so that the request waits for exactly the publishes that came before it.
         var publishesBefore = afterPublishes ? connection.Publishes.WhenPublishesCompletedAsync() : Task.CompletedTask;

@@ -22,6 +22,9 @@ internal sealed class StreamingRequest(
 
     public RequestSender Sender { get; } = RequestSender.Of(publisher);
 
+    /// <summary>Whether the request has come through an import. The server of that import, which may be another one, adds a header.</summary>
+    public bool IsOfOtherAccount { get; init; }
+
     public byte[] Payload => payload;
 
     public bool IsOfLeaf => publisher.Kind is ConnectionKind.Leaf or ConnectionKind.SuperCluster;
@@ -37,11 +40,11 @@ internal sealed class StreamingRequest(
 
     /// <summary>
     /// Whether the sender may have the server publish to a subject. The server has all rights, so a restricted user must not aim it at a stream or an imported
-    /// service to which it may not publish itself. The usual inboxes pass even if a stream captures them.
+    /// service to which it may not publish itself. The usual inboxes pass even if a stream captures them. Another account gets only those.
     /// </summary>
     public bool MayNameInbox(string subject) => StanNames.IsInbox(subject)
-        && (!Sender.IsRestricted || subject.StartsWith("_INBOX", StringComparison.Ordinal) || !replies.ReachesServer(subject)
-            || Sender.Permissions?.Grants(Encoding.UTF8.GetBytes(subject)) == true);
+        && (subject.StartsWith("_INBOX", StringComparison.Ordinal) || (!IsOfOtherAccount
+            && (!Sender.IsRestricted || !replies.ReachesServer(subject) || Sender.Permissions?.Grants(Encoding.UTF8.GetBytes(subject)) == true)));
 
     /// <summary>Sends the answer, unless the request is already answered.</summary>
     public void Answer(IMessage answer)

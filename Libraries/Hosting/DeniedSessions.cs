@@ -1,6 +1,7 @@
 using Bayou.Gateway.Logins;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
+using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Sessions;
 using Bayou.Hosting.Silos;
 using Bayou.Records.Retries;
@@ -16,6 +17,9 @@ namespace Bayou.Hosting;
 internal sealed partial class DeniedSessions(
     SiloHost silo, ReloadableSettings settings, StreamingOptions streaming, TimeProvider time, ILogger<DeniedSessions> logger)
 {
+    /// <summary>Grain calls under way at a time.</summary>
+    private const int Parallelism = 64;
+
     public async Task WatchAsync(CancellationToken stopping)
     {
         await WatchLoop.RunAsync(JudgeAsync, LogNotJudged, time, stopping);
@@ -36,16 +40,47 @@ internal sealed partial class DeniedSessions(
             return;
         }
 
-        foreach (var (client, session) in await silo.Services.GetRequiredService<SessionDirectory>().ListAsync())
+        var grains = silo.Services.GetRequiredService<IGrainFactory>();
+        var read = new Dictionary<string, Task<ChannelStats?>>(StringComparer.Ordinal);
+        foreach (var some in (await silo.Services.GetRequiredService<SessionDirectory>().ListAsync()).Chunk(Parallelism))
         {
-            var denied = session.Channels.Concat(session.Wildcards.Values.Select(static wildcard => wildcard.Pattern)).Select(ChannelKey.Parse)
-                .Where(channel => now.DeniesChannel(channel.Account, session.User, streaming.ClusterId, channel.Name))
-                .Select(static channel => channel.Name).FirstOrDefault();
-            var grains = silo.Services.GetRequiredService<IGrainFactory>();
-            if (denied is not null && await grains.GetGrain<IClientGrain>(client).CloseAsync(new SessionEpoch(session.Epoch)))
+            var denied = new List<(string Client, SessionState Session, string Channel)>();
+            foreach (var (client, session) in some)
             {
-                LogClosed(client, session.User, denied);
+                if (await FindDeniedAsync(client, session) is { } channel)
+                {
+                    denied.Add((client, session, channel));
+                }
             }
+
+            await Task.WhenAll(denied.Select(async one =>
+            {
+                if (await grains.GetGrain<IClientGrain>(one.Client).CloseAsync(new SessionEpoch(one.Session.Epoch)))
+                {
+                    LogClosed(one.Client, one.Session.User, ChannelKey.Parse(one.Channel).Name);
+                }
+            }));
+        }
+
+        // A session also lists the channels that it has left. One that cannot be read is taken to have the subscription still.
+        async Task<string?> FindDeniedAsync(string client, SessionState session)
+        {
+            foreach (var channel in session.Channels.Where(IsDenied))
+            {
+                if (!read.TryGetValue(channel, out var stats))
+                {
+                    read[channel] = stats = grains.GetGrain<IMonitoringGrain>(0).GetChannelAsync(new ChannelName(channel), withSubscriptions: true);
+                }
+
+                if (await stats is not { } known || known.Subscriptions.Any(member => member.ClientId == client && !member.IsOffline))
+                {
+                    return channel;
+                }
+            }
+
+            return session.Wildcards.Values.Select(static wildcard => wildcard.Pattern).FirstOrDefault(IsDenied);
+
+            bool IsDenied(string name) => ChannelKey.Parse(name) is var key && now.DeniesChannel(key.Account, session.User, streaming.ClusterId, key.Name);
         }
     }
 

@@ -46,6 +46,49 @@ public sealed class ChannelRightTests
             """, TestContext.Current.CancellationToken);
     }
 
+    /// <summary>One user loses all channels, one is of an importing account, and one has left the channel in time.</summary>
+    [Fact]
+    public async Task Sessions_end_by_the_channels_that_they_have_now_whichever_rule_takes_those_away()
+    {
+        using var directory = new TemporaryDirectory();
+        var file = directory.File("rights.conf");
+        await ConfigureAsync("other-cluster");
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", file] });
+        await using var first = await NatsConnection.ConnectAsync(server.Port, user: "careful");
+        await using var second = await NatsConnection.ConnectAsync(server.Port, user: "publisher");
+        await using var third = await NatsConnection.ConnectAsync(server.Port, user: "importer");
+        var careful = await StanClient.ConnectAsync(first, "a-careful");
+        Assert.Empty(await (await careful.SubscribeAsync("orders", static request => request.DurableName = "d")).CloseAsync());
+        var news = await careful.SubscribeAsync("news");
+        await (await StanClient.ConnectAsync(second, "publisher")).SubscribeAsync("orders");
+        await (await StanClient.ConnectAsync(third, "importer")).SubscribeAsync("orders");
+
+        await ConfigureAsync("test-cluster");
+        server.Reload();
+
+        await server.WaitForLogAsync("user publisher may no longer subscribe to orders");
+        await server.WaitForLogAsync("user importer may no longer subscribe to orders");
+        await careful.PublishAsync("news", "open");
+        await news.TakeAndAckAsync(1);
+
+        Task ConfigureAsync(string cluster) => File.WriteAllTextAsync(file, $$"""
+            ORDERS { publish { deny: "_STAN.sub.{{cluster}}.orders" } }
+            accounts {
+              STAN {
+                users: [
+                  { user: careful, password: careful, permissions: $ORDERS }
+                  { user: publisher, password: publisher, permissions { publish { deny: "_STAN.sub.{{cluster}}" } } }
+                ]
+                exports: [ { service: "_STAN.>" } ]
+              }
+              APP {
+                users: [ { user: importer, password: importer, permissions: $ORDERS } ]
+                imports: [ { service: { account: STAN, subject: "_STAN.>" } } ]
+              }
+            }
+            """, TestContext.Current.CancellationToken);
+    }
+
     [Fact]
     public async Task Beside_an_auth_callout_subscriptions_stay_and_get_nothing_more_of_a_denied_channel()
     {
@@ -66,6 +109,10 @@ public sealed class ChannelRightTests
 
         Assert.Equal("news", (await all.TakeAndAckAsync(1))[0].Subject);
         Assert.Null(await named.NextOrNullAsync(Timeouts.Silence));
+
+        await ReloadAsync("test-cluster");
+        await client.PublishAsync("news", "closed");
+        Assert.True(await all.IsQuietAsync());
 
         await ReloadAsync("other-cluster.>");
         Assert.Equal("denied", (await named.NextAsync()).Data.ToStringUtf8());

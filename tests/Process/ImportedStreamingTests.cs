@@ -32,6 +32,10 @@ public sealed class ImportedStreamingTests
         Assert.Equal(1UL, (await atGuest.TakeAndAckAsync(1))[0].Sequence);
         Assert.Equal(2UL, (await atGuest.TakeAndAckAsync(1))[0].Sequence);
 
+        // The server would publish there in the exporter's account, with all rights.
+        Assert.NotEmpty((await guest.TrySubscribeAsync("orders", static request => request.Inbox = "not.exported")).Response.Error);
+        Assert.NotEmpty((await StanClient.TryConnectAsync(outside, "other", static request => request.HeartbeatInbox = "not.exported")).Response.Error);
+
         await ConfigureAsync("");
         server.Reload();
         await server.WaitForLogAsync("Reloaded server configuration");

@@ -174,8 +174,9 @@ internal sealed class Authenticator(GatewayOptions options, OperatorAccounts? ac
             : new RefusedAttempt("Proxy Not Trusted") { Account = attempt.Account };
     }
 
-    /// <summary>The rules of a configured user; null if it has none, or the account has no such user.</summary>
-    public UserRules? FindRules(string account, string name) => _users.TryGetValue(name, out var user) && user.Account == account ? user.Rules : null;
+    /// <summary>The account and the rules of a configured user; null if it has no rules, or there is no such user.</summary>
+    public (string Account, UserRules Rules)? FindRules(string name) =>
+        _users.TryGetValue(name, out var user) && user.Rules is { } rules ? (user.Account, rules) : null;
 
     /// <summary>Checks credentials on the caller's thread, once for all connections that have the same.</summary>
     public bool Verify(LoginAttempt attempt) => _verdicts.GetOrAdd(attempt.Question, static question => question.IsTrue());

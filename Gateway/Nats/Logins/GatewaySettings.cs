@@ -82,7 +82,8 @@ public sealed record GatewaySettings
 
     /// <summary>Whether a configured user may not subscribe to a channel of NATS Streaming. An auth callout may give that name other rights.</summary>
     public bool DeniesChannel(string account, string user, string clusterId, string channel) => Options.Callout is null
-        && Authenticators.For(isWebSocket: false).FindRules(account, user) is { } rules && !ChannelRights.Allow(rules.Publish, clusterId, channel);
+        && Authenticators.For(isWebSocket: false).FindRules(user) is var (own, rules) && !ChannelRights.Allow(rules.Publish, clusterId, channel)
+        && (own == account || Options.Accounts.Any(one => one.Name == own && one.Imports.Any(import => import.IsService && import.Account == account)));
 
     /// <summary>When these settings were reloaded; null for the settings from startup.</summary>
     internal DateTimeOffset? LoadTime { get; init; }

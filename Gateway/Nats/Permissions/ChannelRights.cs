@@ -16,9 +16,9 @@ internal static class ChannelRights
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static bool IsRequest(ReadOnlySpan<byte> subject) => subject.StartsWith("_STAN.sub."u8);
 
-    /// <summary>Whether these rules would let a request to subscribe name a channel.</summary>
+    /// <summary>Whether these rules would let a client subscribe to a channel.</summary>
     public static bool Allow(PublishRules rules, string clusterId, string channel) =>
-        rules.AllowNaming(Encoding.UTF8.GetBytes($"_STAN.sub.{clusterId}"), Encoding.UTF8.GetBytes($"_STAN.sub.{clusterId}.{channel}"));
+        rules.AllowRequest(Encoding.UTF8.GetBytes($"_STAN.sub.{clusterId}"), Encoding.UTF8.GetBytes($"_STAN.sub.{clusterId}.{channel}"));
 
     /// <summary>Refuses a message, and returns true, if it names a channel that its publisher may not use.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

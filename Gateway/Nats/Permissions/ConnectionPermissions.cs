@@ -54,6 +54,9 @@ public sealed class ConnectionPermissions : IPublishRights
     /// <summary>Whether the client's message to a subject may name a longer subject, see <see cref="PublishRules.AllowNaming"/>. Any thread.</summary>
     public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) => _rules.Publish.AllowNaming(subject, below);
 
+    /// <inheritdoc cref="PublishRules.AllowRequest"/>
+    internal bool AllowRequest(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) => _rules.Publish.AllowRequest(subject, below);
+
     /// <summary>
     /// Whether the client may subscribe. From its first wildcard subscription on, messages on denied subjects are filtered out. nats-server filters only if the
     /// wildcards cover a whole denied pattern; if they overlap it in part, it lets denied messages through.

@@ -70,4 +70,7 @@ internal sealed class PublishRules(UserPermissions permissions)
     /// </summary>
     public bool AllowNaming(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) =>
         !_denied.Overlap(below) && (_isAllAllowed || _allowed.Cover(below) || !_allowed.ReachBelow(subject));
+
+    /// <summary>As <see cref="AllowNaming"/>, for a message that has not been sent, so that its own subject is unchecked too.</summary>
+    public bool AllowRequest(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below) => Allow(subject) && AllowNaming(subject, below);
 }

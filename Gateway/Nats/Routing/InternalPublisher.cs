@@ -56,7 +56,7 @@ public sealed class InternalPublisher
         {
             if (!hasExact || inbox.SequenceEqual(subscription.Subject))
             {
-                if (subscription.Connection.Permissions?.AllowNaming(subject, below) != false)
+                if (subscription.Connection.Permissions?.AllowRequest(subject, below) != false)
                 {
                     return false;
                 }
