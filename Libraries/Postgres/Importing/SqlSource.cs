@@ -87,7 +87,9 @@ internal static partial class SqlSource
             .. address.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries)
                 .Select(pair => pair.Split('=', 2) is [var key, var value] ? (key, value) : throw new FormatException("A setting has no value.")),
         ];
-        return pairs.Select(pair => (pair.Key, Uri.UnescapeDataString(pair.Value)));
+
+        // Releases have kept a plus in a password.
+        return pairs.Select(static pair => (pair.Key, Uri.UnescapeDataString(pair.Key == "options" ? pair.Value.Replace('+', ' ') : pair.Value)));
     }
 
     /// <summary>
@@ -139,6 +141,12 @@ internal static partial class SqlSource
             }
         }
 
+        // A store sets the path of its sessions itself, to the schema that is named here.
+        if (settings.SearchPath is null && PathOption().Match(settings.Options ?? "") is { Success: true } option)
+        {
+            settings.SearchPath = Escape().Replace(option.Groups["path"].Value, "${character}");
+        }
+
         SettleEncryption(settings, variables("PGSSLROOTCERT"));
         return settings.ConnectionString;
     }
@@ -176,6 +184,9 @@ internal static partial class SqlSource
 
     [GeneratedRegex(@"\G\s*(?<key>\w+)\s*=\s*('(?<quoted>(\\.|[^'\\])*)'|(?<plain>(\\.|[^\s'\\])(\\.|[^\s\\])*)?)(\s+|$)", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex Setting();
+
+    [GeneratedRegex(@"search[_-]path=(?<path>(\\.|[^\s\\])+)", RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase, 1000)]
+    private static partial Regex PathOption();
 
     [GeneratedRegex(@"\\(?<character>.)", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex Escape();

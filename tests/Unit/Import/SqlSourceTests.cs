@@ -27,12 +27,16 @@ public sealed class SqlSourceTests
     [Theory]
     [InlineData("host=db search_path=mine")]
     [InlineData("postgres://db/old?search_path=mine")]
+    [InlineData("host=db options='-c lock_timeout=5 -c search_path=mine -c work_mem=64'")]
+    [InlineData("postgres://db/old?options=--search-path%3Dmine")]
+    [InlineData("host=db search_path=mine options=-csearch_path=other")]
     public void SearchPath_IsPassedOn(string source) =>
         Assert.Equal("mine", new NpgsqlConnectionStringBuilder(SqlSource.ToConnectionString(source)).SearchPath);
 
     [Theory]
     [InlineData("host=db options='-c search_path=mine'")]
     [InlineData("postgres://db/old?options=-c%20search_path%3Dmine")]
+    [InlineData("postgres://db/old?options=-c+search_path%3Dmine")]
     public void OptionsOfTheSession_ArePassedOn(string source) =>
         Assert.Equal("-c search_path=mine", new NpgsqlConnectionStringBuilder(SqlSource.ToConnectionString(source)).Options);
 
