@@ -205,17 +205,19 @@ internal sealed class CopyCommand(MessagingConsole console)
     }
 
     /// <summary>
-    /// nats-server 2.9 reads only its own short form of the header with a source's position. It goes on behind the last such message, or by the time if
-    /// there is none. In a stream with subjects of its own, the first and the last message need not be of a source.
+    /// nats-server 2.9 reads only its own short form of the header with a source's position. It goes on behind the last such message; if there is none, at
+    /// the source's start sequence, or else by the time. In a stream with subjects of its own, the first and the last message need not be of a source.
     /// </summary>
     private static async Task<bool> MayMixSourceHeadersAsync(string stream, JsonNode info, Servers servers, CancellationToken cancellation)
     {
-        return CountOf(info) > 1
-            && (info["config"]!["subjects"] is JsonArray { Count: > 0 } || (await IsShortAsync("first_seq") && !await IsShortAsync("last_seq")));
+        var hasStart = info["config"]!["sources"]!.AsArray().Any(static source => (ulong?)source!["opt_start_seq"] > 0);
+        return CountOf(info) > (hasStart ? 0UL : 1UL)
+            && (info["config"]!["subjects"] is JsonArray { Count: > 0 }
+                || ((hasStart || await IsShortAsync("seq", (ulong)info["state"]!["first_seq"]!)) && !await IsShortAsync("last_by_subj", ">")));
 
-        async Task<bool> IsShortAsync(string end)
+        async Task<bool> IsShortAsync(string key, JsonNode value)
         {
-            var found = await servers.Source.AskAsync($"STREAM.MSG.GET.{stream}", new JsonObject { ["seq"] = (ulong)info["state"]![end]! }, cancellation);
+            var found = await servers.Source.AskAsync($"STREAM.MSG.GET.{stream}", new JsonObject { [key] = value }, cancellation);
             return HeaderBlock.FindText(Convert.FromBase64String((string?)found["message"]!["hdrs"] ?? ""), "Nats-Stream-Source"u8)?.Split(' ').Length == 2;
         }
     }

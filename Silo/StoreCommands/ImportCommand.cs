@@ -38,7 +38,7 @@ internal static class ImportCommand
 
         try
         {
-            var problem = await RunAsync(import, await StoreCommand.ChooseStoreAsync(loaded, error), environment, output);
+            var problem = await RunAsync(import, await StoreCommand.ChooseStoreAsync(loaded, error, import.DryRun), environment, output);
             if (problem is null)
             {
                 return 0;

@@ -54,10 +54,14 @@ internal static class StoreCommand
 
     /// <summary>The options with the directory that a start would use.</summary>
     /// <exception cref="IOException">A start would refuse to choose.</exception>
-    public static async Task<ServerOptions> ChooseStoreAsync(LoadResult loaded, TextWriter error)
+    public static async Task<ServerOptions> ChooseStoreAsync(LoadResult loaded, TextWriter error, bool isDryRun = false)
     {
         var settled = StoreChoice.Settle(loaded);
-        TakeoverChoice.RequireLastingDirectory(settled.Options!, settled.NamesDirectory);
+        if (!isDryRun)
+        {
+            TakeoverChoice.RequireLastingDirectory(settled.Options!, settled.NamesDirectory);
+        }
+
         foreach (var warning in settled.Warnings.Skip(loaded.Warnings.Count))
         {
             await error.WriteLineAsync($"bayou: warning: {warning}");

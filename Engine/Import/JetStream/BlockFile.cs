@@ -36,6 +36,8 @@ internal sealed class BlockFile
 
     public long Length => _content?.Length ?? _folder.LengthOf(NameOf(Extension));
 
+    public bool HasKey => _folder.Has(NameOf(".key"));
+
     private static ReadOnlySpan<byte> Compressed => "cmp"u8;
 
     /// <summary>The blocks in a folder, oldest first. With <see cref="IndexExtension"/>, those that have an index, whether or not they exist.</summary>
@@ -59,7 +61,7 @@ internal sealed class BlockFile
 
     /// <summary>Reads the index that nats-server 2.9 has beside the block; null if there is none, or the key does not open it.</summary>
     public byte[]? ReadIndex() => _folder.Read(NameOf(IndexExtension)) is not { } file ? null
-        : !_folder.Has(NameOf(".key")) ? file
+        : !HasKey ? file
         : OpenKey() is { } key ? key.Cipher.Open(key.Nonce, file)
         : null;
 
@@ -100,7 +102,7 @@ internal sealed class BlockFile
         }
 
         _folder.Read(NameOf(Extension), bytes);
-        if (_folder.Has(NameOf(".key")))
+        if (HasKey)
         {
             var key = OpenKey() ?? throw new InvalidDataException("its key file is damaged, or was written with another key");
             key.Cipher.Unmix(key.Nonce, bytes);

@@ -12,6 +12,8 @@ public sealed record NatsStream(string Account, string Name, Description Descrip
 {
     public bool IsEncrypted { get; init; }
 
+    public bool IsReplicated => Description.Config.Number("num_replicas") > 1;
+
     /// <summary>The server of a cluster from which the messages come; empty for a server alone.</summary>
     public string Server { get; init; } = "";
 

@@ -344,6 +344,12 @@ public sealed class StreamMessages
         for (var i = _blocks.Count - 1; i >= 0 && !hasRecord; i--)
         {
             using var block = _blocks[i].Load();
+            if (_settings.Description.Key is not null && !_blocks[i].HasKey && block is { Count: 0, Damage: [], Bytes.Length: > 0 })
+            {
+                // Its encrypted bytes look like a write that was cut short.
+                _damage.Add(_blocks[i].DamageAt(0, "its key file is missing"));
+            }
+
             _isIndexCurrent |= i == _blocks.Count - 1 && _index.End is { } end && end.Block == _blocks[i].Number
                 && (end.Hash == block.LastHash || block.Bytes.IsEmpty);
             for (var place = 0; place < block.Count; place++)
@@ -360,7 +366,7 @@ public sealed class StreamMessages
 
         // nats-server writes the index after the blocks, so no kill explains a message that only the index has.
         var lost = _index.Blocks.Where(known => known.Value is { Messages: > 0 } block && block.Last > LastSequence && !_index.Deleted.Contains(block.Last));
-        if (_index.End is not null && !_isIndexCurrent && _blocks is [.., var newest] && lost.Any(known => known.Key == newest.Number))
+        if ((_index.End is not null || _hasBlockIndexes) && !_isIndexCurrent && _blocks is [.., var newest] && lost.Any(known => known.Key == newest.Number))
         {
             _damage.Add(newest.DamageAt(newest.Length, $"it ends at message {LastSequence}, and the index knows of messages up to {_index.LastSequence}"));
         }

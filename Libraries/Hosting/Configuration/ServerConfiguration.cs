@@ -177,8 +177,8 @@ internal static class ServerConfiguration
         var (directory, former) = FindDirectories(options, report);
         return report.Errors.Count == 0 && (options.Streaming.Store == StoreKind.Sql || IsReleased(directory) || (former is not null && IsReleased(former)));
 
-        bool IsReleased(string store) =>
-            environment.HasFile(Path.Combine(store, StagedStore.IdentityFiles + "a")) && !environment.HasFile(Path.Combine(store, CreationNote.Name));
+        bool IsReleased(string store) => environment.HasFile(Path.Combine(store, StagedStore.IdentityFiles + "a"))
+            && !environment.HasFile(Path.Combine(store, CreationNote.Name)) && !environment.HasFile(Path.Combine(store, StagedStore.RestoreNote));
     }
 
     private static LoadResult Refused(List<string> errors) =>

@@ -1,3 +1,4 @@
+using Bayou.Hosting.Configuration;
 using Bayou.Import;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
@@ -19,6 +20,9 @@ internal sealed class StagedStore : IImportTarget
 
     /// <summary>The files by which a directory counts as a store. They move last.</summary>
     public const string IdentityFiles = "IDENT.";
+
+    /// <summary>Tells a store that a command has filled from one of a release, since neither has a <see cref="CreationNote"/>.</summary>
+    public const string RestoreNote = "RESTORED";
 
     private readonly string _directory;
     private readonly RealDisk _disk;
@@ -166,6 +170,11 @@ internal sealed class StagedStore : IImportTarget
     {
         await _behind.Syncing;
         CloseStore();
+        if (Path.GetFileName(Folder) == Restoring)
+        {
+            NoteFile.Write(Folder, RestoreNote, ServerConfiguration.Version + "\n");
+        }
+
         _removes = default;
         MoveUp();
     }

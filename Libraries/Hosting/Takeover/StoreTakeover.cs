@@ -169,7 +169,13 @@ internal sealed class StoreTakeover(ServerOptions options, TakeoverLog log)
 
         if (servers.Find(static server => !server.IsOfCluster) is { } alone)
         {
-            return servers.Count == 1 ? alone.ReadStreams() : throw new SourceException($"{alone.Name} is of no cluster, so it cannot be taken with others.");
+            return servers.Count > 1
+                ? throw new SourceException($"{alone.Name} is of no cluster, so it cannot be taken with others.")
+                : alone.ReadStreams().Select(stream => options.Peers is null || !stream.IsReplicated
+                    ? stream
+                    : throw new SourceException(
+                        $"{alone.Name} has a replica of a cluster, {stream}, and lacks that cluster's metadata. It would be served twice. "
+                            + "Let the other servers take over without this one, and move this folder out of the way to join them."));
         }
 
         if (servers is [var only] && options.Peers is null)

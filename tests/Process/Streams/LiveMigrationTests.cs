@@ -413,6 +413,20 @@ public sealed class LiveMigrationTests : IAsyncDisposable
         }
     }
 
+    [Fact]
+    public async Task Source_with_a_start_sequence_does_not_go_back_where_it_would_begin_there_again()
+    {
+        var server = await _servers.StartAsync(BayouServer, "");
+        var here = await _servers.ConnectAsync(server);
+        await FillAsync(here, "IN", "", 1, 3);
+        await here.PutCopyAsync("OUT", "\"sources\":[{\"name\":\"IN\",\"opt_start_seq\":2}],");
+        await here.ExpectAsync("OUT", "2 3");
+
+        var (_, output) = await CopyAsync(server, await _servers.StartAsync(NatsServer, ""));
+
+        Assert.Equal(Site.IsNats29, output.Contains("again by name: OUT\n", StringComparison.Ordinal));
+    }
+
     /// <summary>nats-server does not restore the position of a consumer with memory storage.</summary>
     [Fact]
     public async Task Way_back_fails_for_a_stream_whose_consumer_would_pass_over_messages()

@@ -55,6 +55,9 @@ public sealed class TakeoverTests
         Assert.Equal(1, (await ImportAsync(site, "--dry-run")).ExitCode);
         Assert.Contains("Stream $G > ORDERS: 3 messages", (await ImportAsync(site, "--dry-run", "--skip-damaged")).Output, StringComparison.Ordinal);
 
+        File.Delete(site.FileOf("ORDERS", "msgs/1.key"));
+        Assert.Contains("1.blk", (await ImportAsync(site, "--dry-run", "--skip-damaged")).Output, StringComparison.Ordinal);
+
         site.Configure("key: \"another secret\"");
         Assert.Contains("is encrypted with another key", (await ImportAsync(site, "--dry-run", "--skip-damaged")).Error, StringComparison.Ordinal);
     }

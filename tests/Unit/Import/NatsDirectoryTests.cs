@@ -308,6 +308,18 @@ public sealed class NatsDirectoryTests
         DamageWithout(2, new NatsFiles().WithStream(""","retention":"workqueue" """).With("msgs/3.blk", BlockOf(3, 5))
             .With("msgs/2.idx", [22, 1, .. Numbers(2, 0, 3, 0, 4, 0, 0), .. new byte[8]])));
 
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(40, true)]
+    [InlineData(68, true)]
+    [InlineData(102, false)]
+    public void LastBlockThatEndsBeforeItsIndex_IsDamage(int length, bool isDamage)
+    {
+        var files = new NatsFiles().WithStream().With("msgs/1.blk", BlockOf(1, 1, 2, 3)[..length])
+            .With("msgs/1.idx", [22, 1, .. Numbers(3, 0, 1, 0, 3, 0, 0), .. new byte[8]]);
+        Assert.Equal((length / 34, isDamage ? 1 : 0), (files.ReadSequences().Count, files.Damage.Count));
+    }
+
     /// <summary>An orderly stop in the middle of a commit writes the index too.</summary>
     [Theory]
     [InlineData("", false, false)]

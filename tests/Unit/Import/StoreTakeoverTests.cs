@@ -269,6 +269,14 @@ public sealed class StoreTakeoverTests : IDisposable
     }
 
     [Fact]
+    public async Task ReplicaOnAServerThatHasLostItsMetadata_IsNotServedBesideItsCluster()
+    {
+        var files = Stream(""","num_replicas":3""");
+        var refusal = await Assert.ThrowsAsync<SourceException>(() => RunAsync(files, "server_name: n1, jetstream {}, cluster { name: c, port: 6222 }"));
+        Assert.Contains("has a replica of a cluster", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void StoreOfNatsStreaming_IsNotHiddenByANewOne()
     {
         File.WriteAllBytes(_directory.File("server.dat"), []);

@@ -230,6 +230,7 @@ public sealed class StoreChoiceTests : IDisposable
 
         Assert.Contains("is a volume of its own", refusal.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<IOException>(() => StoreCommand.ChooseStoreAsync(LoadArguments("-js", "-sd", Named), TextWriter.Null));
+        Assert.NotNull(await StoreCommand.ChooseStoreAsync(LoadArguments("-js", "-sd", Named), TextWriter.Null, isDryRun: true));
         Assert.Empty(StoreChoice.Rehearse(LoadArguments("-js", "-sd", Named, "-dir", Path.Combine(inner, "bayou"))));
         Assert.Empty(StoreChoice.Rehearse(LoadArguments("-js", "-sd", Named, "-dir", Named)));
     }

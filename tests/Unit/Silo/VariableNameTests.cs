@@ -1,6 +1,8 @@
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Configuration.Schema;
+using Bayou.Hosting.Stores;
+using Bayou.TestKit;
 using Xunit;
 using static Bayou.Unit.Silo.Loading;
 
@@ -58,5 +60,19 @@ public sealed class VariableNameTests
         };
         var streaming = Valid(ServerConfiguration.Load(["-c", ConfFile], environment)).Streaming;
         Assert.Equal((directory, clusterId), (streaming.Directory, streaming.ClusterId));
+    }
+
+    [Fact]
+    public async Task Variable_MeansTheSameAfterARestoreAsBefore()
+    {
+        using var directory = new TemporaryDirectory();
+        await using (var restored = StagedStore.InEmptyDirectory(directory.File("run")))
+        {
+            _ = restored.Store;
+            await restored.CompleteAsync();
+        }
+
+        var environment = With((ConfFile, File)) with { HasFile = path => Path.Exists(directory.File(path)) };
+        Assert.Equal("test-cluster", Valid(ServerConfiguration.Load(["-c", ConfFile], environment)).Streaming.ClusterId);
     }
 }

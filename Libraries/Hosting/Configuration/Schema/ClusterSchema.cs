@@ -35,6 +35,11 @@ internal static class ClusterSchema
             .Means("Port for other servers; -1 picks a free one. Without a port the server stays alone.", "0"),
         Option.Checked<ServerOptions>("host", OptionType.String, (o, value, entry, reader) => SetHost(o, (string)value, entry, reader)).Or("net")
             .Means("Address for other servers.", "0.0.0.0"),
+        Option.Block<ServerOptions>("permissions", PermissionSchema.Routes, static (o, entry, reader) => o with
+        {
+            Cluster = o.Cluster with { Permissions = ReadPermissions(entry, reader) },
+        })
+            .Means("Subjects that go from server to server. Default: all.").ReloadsRoutes("Permissions"),
         Option.Block<ServerOptions>("authorization", AuthorizationKeys, SetAuthorization)
             .Means("Credentials of the servers that connect to this one."),
         Option.Checked<ServerOptions>("routes", OptionType.Strings, SetRoutes)
@@ -47,11 +52,6 @@ internal static class ClusterSchema
         Cluster<int>("connect_retries", Option.Int32, (c, value) => c with { ConnectRetries = Math.Max(value, 0) })
             .Means("Further attempts to connect to a server that another one named.", "0").ReloadsRoutes("ConnectRetries"),
         TlsSchema.Routes,
-        Option.Block<ServerOptions>("permissions", PermissionSchema.Routes, static (o, entry, reader) => o with
-        {
-            Cluster = o.Cluster with { Permissions = ReadPermissions(entry, reader) },
-        })
-            .Means("Subjects that go from server to server. Default: all.").ReloadsRoutes("Permissions"),
         Option.NotYet<ServerOptions>("connect_backoff", OptionType.Boolean),
         Option.NotYet<ServerOptions>("pool_size", OptionType.Integer),
         Option.NotYet<ServerOptions>("accounts", OptionType.Strings),
