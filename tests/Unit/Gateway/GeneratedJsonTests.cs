@@ -72,10 +72,10 @@ public sealed class GeneratedJsonTests
         Assert.All(claims, static type =>
         {
             var format = (JsonTypeInfo)typeof(JwtJson).GetMethod(nameof(JwtJson.ToRead))!.MakeGenericMethod(type).Invoke(null, null)!;
-            var nulls = new JsonObject(format.Properties.Where(static property => !property.PropertyType.IsValueType)
-                .Select(static property => KeyValuePair.Create(property.Name, (JsonNode?)null)));
+            var nulls = new JsonObject(format.Properties.Select(static property => KeyValuePair.Create(property.Name, (JsonNode?)null)));
             AssertDefaults(JsonSerializer.Deserialize("{}", format)!);
-            AssertDefaults(nulls.Deserialize(format)!);
+            var blanked = JwtReader.WithoutNulls(Encoding.UTF8.GetBytes(nulls.ToJsonString()), mayHaveEmptyItems: false);
+            AssertDefaults(JsonSerializer.Deserialize(blanked, format)!);
         });
 
         // A property that a request lacks is null, false or 0, as in earlier releases.

@@ -80,9 +80,9 @@ internal static class JwtReader
         JsonSerializer.Deserialize(WithoutNulls(json, mayHaveEmptyItems: typeof(T) == typeof(Jwt<UnreadAccountClaims>)), JwtJson.ToRead<T>())
             ?? throw new JsonException();
 
-    /// <summary>Blanks out each property that is null, with the comma behind it. Tools write null for what is not set, and nats-server passes over it.</summary>
+    /// <summary>Blanks out each property that is null, with its comma. Tools write null for what is not set, and nats-server passes over it.</summary>
     /// <exception cref="JsonException">A list contains null, which would be an entry without a subject.</exception>
-    private static ReadOnlySpan<byte> WithoutNulls(ReadOnlySpan<byte> json, bool mayHaveEmptyItems)
+    internal static ReadOnlySpan<byte> WithoutNulls(ReadOnlySpan<byte> json, bool mayHaveEmptyItems)
     {
         if (json.IndexOf("null"u8) < 0)
         {

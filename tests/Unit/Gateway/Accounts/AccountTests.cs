@@ -261,7 +261,8 @@ public sealed class AccountTests : IDisposable
         _west.Connection.Account.Router.Replace([], [store.Capture("EAST.>")]);
 
         Assert.Equal(4, Publish(_east, "a"));
-        Assert.Equal(["MSG EAST.a 1 0", "MSG a 1 0"], _east.Transport.Written.Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal));
+        var lines = _east.Transport.Written.Split("\r\n", StringSplitOptions.RemoveEmptyEntries);
+        Assert.Equal(["MSG EAST.a 1 0", "MSG a 1 0"], lines.Order(StringComparer.Ordinal));
         Assert.Equal(("MSG EAST.a 1 0\r\n\r\n", "EAST.a"), (_west.Transport.Written, store.Subject));
 
         static AccountOptions Importing(string name) => new()
