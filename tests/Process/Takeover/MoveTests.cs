@@ -111,9 +111,11 @@ public sealed class MoveTests : IAsyncDisposable
             await ConnectAsync(bayou), name => !failedIn.Contains(name),
             (name, isPurged) => way == Way.Live ? Names(warnings, "may copy some again", name) : isPurged);
         await copies.AssertGoOnAsync(await ConnectAsync(again), name => !failed.Contains(name), static (_, isPurged) => isPurged);
-        if (way == Way.Files)
+
+        // A backup has what the files have, and those of 2.9 lack some acks. So it is held to what that server delivers after its own restart.
+        if (way == Way.Files || (way == Way.Copy && Site.IsNats29))
         {
-            await bayou.InterruptAsync();
+            await (way == Way.Files ? bayou : nats).InterruptAsync();
             nats = await _fleet.KeepAsync(Old.StartNatsServerAsync());
         }
 
