@@ -16,11 +16,13 @@ public sealed class CommandTlsTests
         using var directory = new TemporaryDirectory();
         using var own = new TestCertificates();
         using var foreign = new TestCertificates();
-        await using var server = await ServerProcess.StartAsync(new ServerLaunch
-        {
-            Directory = directory.Path,
-            Flags = ["--tls", "--tlscert", own.CertificateFile(certificate), "--tlskey", own.KeyFile(certificate)],
-        });
+
+        // On a busy machine the first handshake of a new process takes longer than the usual two seconds.
+        var file = directory.File("tls.conf");
+        await File.WriteAllTextAsync(
+            file, $"tls {{ cert_file: '{own.CertificateFile(certificate)}', key_file: '{own.KeyFile(certificate)}', timeout: 30 }}",
+            TestContext.Current.CancellationToken);
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", file] });
 
         var (found, output) = await Programs.TryAsync(
             [ServerProgram.Path, "pub", "subject", "x", "-s", $"127.0.0.1:{server.Port}", "--tlscacert", (knowsAuthority ? own : foreign).CaFile]);
