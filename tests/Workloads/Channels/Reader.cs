@@ -28,6 +28,9 @@ internal sealed class Reader
     private readonly Dictionary<Message, TimeSpan> _seenAt = [];
     private readonly List<Message> _owedAgain = [];
 
+    /// <summary>The messages that have become a letter since they were last owed again. All their deliveries may have been lost on the way.</summary>
+    private readonly HashSet<Message> _givenUpAgain = [];
+
     public Reader(World world, Account account, string name, List<Channel> channels, StanSubscription wish, string? way)
     {
         (_world, Name, Channels, Wish, _askedAt, _newestSeen) = (world, name, channels, wish, world.Now, channels[0].Seen.Keys.LastOrDefault());
@@ -133,6 +136,7 @@ internal sealed class Reader
             if (!channel.Rules.IsWorkQueue && RetiredAt is null && !channel.Excused.ContainsKey(message))
             {
                 _owedAgain.Add(message);
+                _givenUpAgain.Remove(message);
             }
         }
     }
@@ -140,9 +144,9 @@ internal sealed class Reader
     /// <summary>Waits for the messages of <see cref="ExpectAgain"/>.</summary>
     public async Task CheckMovesAsync()
     {
-        if (!await _world.EventuallyAsync(() => Task.FromResult(!OwesMove)))
+        if (!await _world.EventuallyAsync(() => Task.FromResult(!OwesMove)) && _owedAgain.Find(owed => !_givenUpAgain.Contains(owed)) is { } missed)
         {
-            Owed.Report("does not follow its move", _owedAgain[0]);
+            Owed.Report("does not follow its move", missed);
         }
     }
 
@@ -208,6 +212,7 @@ internal sealed class Reader
             if (destination == Owed)
             {
                 _firstLetterAt.TryAdd(message, _world.Now);
+                _givenUpAgain.Add(message);
             }
 
             if (int.Parse(origin["deliveries"]!, provider: null) < Channels[0].Rules.MaxDeliveries)
