@@ -141,13 +141,20 @@ internal sealed class Reader
         }
     }
 
-    /// <summary>Waits for the messages of <see cref="ExpectAgain"/>.</summary>
+    /// <summary>Waits for the messages of <see cref="ExpectAgain"/>, as long as more of them come. A move may put hours of messages ahead of it.</summary>
     public async Task CheckMovesAsync()
     {
-        if (!await _world.EventuallyAsync(() => Task.FromResult(!OwesMove)) && _owedAgain.Find(owed => !_givenUpAgain.Contains(owed)) is { } missed)
+        while (Missing() is [var first, ..] missing)
         {
-            Owed.Report("does not follow its move", missed);
+            if (!await _world.EventuallyAsync(() => Task.FromResult(Missing().Count < missing.Count)))
+            {
+                first.Note(Name, $"is the first of {missing.Count} that have not come again");
+                Owed.Report("does not follow its move", first);
+                return;
+            }
         }
+
+        List<Message> Missing() => _owedAgain.FindAll(owed => !_givenUpAgain.Contains(owed));
     }
 
     /// <summary>Ends all its debts. Later messages may still come, since a request that deletes it may fail.</summary>
