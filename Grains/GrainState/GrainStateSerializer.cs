@@ -88,5 +88,6 @@ public sealed partial class GrainStateSerializer : IGrainStorageSerializer
     [JsonSerializable(typeof(SessionState))]
     [JsonSerializable(typeof(ConnIdState))]
     [JsonSerializable(typeof(EncryptionState))]
+    [JsonSerializable(typeof(long))]
     private sealed partial class StateJson : JsonSerializerContext;
 }

@@ -1,7 +1,6 @@
 using Bayou.Grains.Channels;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Interfaces.Identity;
-using Bayou.Grains.Placement;
 using Bayou.Grains.Replicas;
 using Bayou.Records;
 using Bayou.Records.Retries;
@@ -14,13 +13,9 @@ namespace Bayou.Grains.Sessions;
 /// session tells its channels of its end, so these would stay for ever. Durables keep their positions.
 /// </summary>
 public sealed partial class OrphanSweep(
-    ReplicaHost host, SessionDirectory sessions, SiloDirectory silos, IGrainFactory grains, StreamingOptions options, TimeProvider time,
+    ReplicaHost host, SessionDirectory sessions, SessionStoreSwitch store, IGrainFactory grains, StreamingOptions options, TimeProvider time,
     ILogger<OrphanSweep> logger)
 {
-    /// <summary>A server that runs but is no member here may keep its sessions elsewhere, and still serve their clients.</summary>
-    private bool AllShareSessions => host.Services.Peers.Current is var peers && peers.Silos.Keys.All(
-        silo => silo == peers.Own || !host.Services.Liveness.IsAlive(silo) || (peers.NameOf(silo) is { } name && silos.Find(name) is not null));
-
     /// <summary>Sweeps the channels of this silo. Where sessions may be lost, that is repeated as often as a mute client would be evicted.</summary>
     public async Task RunAsync(CancellationToken cancellation)
     {
@@ -51,6 +46,11 @@ public sealed partial class OrphanSweep(
 
     private async Task<bool> SweepAsync()
     {
+        if (!await store.TryClaimAsync())
+        {
+            return false;
+        }
+
         // A session is stored before it subscribes, so the channels are read first.
         var found = await Task.WhenAll(host.Channels.Select(static channel => channel.QueryStatsAsync(machine => SubscribersOf(channel.Name.Value, machine))));
         var subscribers = found.SelectMany(static some => some).ToList();
@@ -62,7 +62,7 @@ public sealed partial class OrphanSweep(
         var (open, isDone) = (await sessions.ListAsync(), true);
         foreach (var orphan in subscribers.Where(subscriber => subscriber.HasOutlived(open.GetValueOrDefault(subscriber.Client.Value)?.Epoch)))
         {
-            isDone &= AllShareSessions && await TryAsync(() => EndAsync(orphan));
+            isDone &= store.AllShareSessions && await TryAsync(() => EndAsync(orphan));
         }
 
         return isDone;

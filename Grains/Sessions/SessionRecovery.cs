@@ -1,5 +1,4 @@
 using Bayou.Grains.Interfaces;
-using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Replicas;
 using Bayou.Grains.Shared.Calls;
 using Bayou.Records.Retries;
@@ -15,9 +14,6 @@ public sealed partial class SessionRecovery(
     ReplicaHost host, SessionDirectory sessions, OrphanSweep orphans, IClusterMembershipService membership, IGrainFactory grains, TimeProvider time,
     WildcardSubscribers wildcards, ILogger<SessionRecovery> logger)
 {
-    /// <summary>Grain calls under way at a time.</summary>
-    private const int Parallelism = 64;
-
     /// <summary>Activates every session. Returns the number of sessions, and of subscriptions on this silo's channels.</summary>
     public async Task<(int Sessions, int Subscriptions)> ResumeAsync()
     {
@@ -25,7 +21,7 @@ public sealed partial class SessionRecovery(
 #pragma warning disable RS0030 // The simulation of replicas does not run this, and a world has the pool.
         await Parallel.ForEachAsync(
             clients.Keys,
-            new ParallelOptions { MaxDegreeOfParallelism = Parallelism },
+            new ParallelOptions { MaxDegreeOfParallelism = SessionClosing.Parallelism },
             async (client, stopping) => await LeaderCalls.RetryAsync(time, () => grains.GetGrain<IClientGrain>(client).FindAsync(), stopping));
 #pragma warning restore RS0030
         var counts = await Task.WhenAll(host.Channels.Select(channel => channel.QueryAsync(machine => machine.Subscriptions.Count)));
@@ -38,20 +34,11 @@ public sealed partial class SessionRecovery(
     /// </summary>
     public async Task EndRolledBackAsync()
     {
-        var clients = (await sessions.ListAsync()).Where(static session => !session.Value.ConnId.IsNone).ToList();
-        await EndAsync(clients, isLatest: true);
+        var clients = (await sessions.ListAsync()).Where(static session => !session.Value.ConnId.IsNone).Select(static session => session.Key).ToList();
+        await grains.CloseClientsAsync(clients);
         if (clients.Count > 0)
         {
             LogRolledBack(clients.Count);
-        }
-    }
-
-    /// <summary>Ends sessions, and with <paramref name="isLatest"/> whichever their clients have now.</summary>
-    internal async Task EndAsync(IEnumerable<KeyValuePair<string, SessionState>> listed, bool isLatest)
-    {
-        foreach (var some in listed.Chunk(Parallelism))
-        {
-            await Task.WhenAll(some.Select(one => grains.GetGrain<IClientGrain>(one.Key).CloseAsync(isLatest ? null : new SessionEpoch(one.Value.Epoch))));
         }
     }
 

@@ -4,6 +4,7 @@ using Bayou.Grains.Interfaces.Identity;
 using Bayou.Grains.Interfaces.Messages;
 using Bayou.Grains.Sessions;
 using Bayou.Hosting.Silos;
+using Bayou.Records;
 using Bayou.Records.Retries;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -17,20 +18,24 @@ namespace Bayou.Hosting;
 internal sealed partial class DeniedSessions(
     SiloHost silo, ReloadableSettings settings, StreamingOptions streaming, TimeProvider time, ILogger<DeniedSessions> logger)
 {
-    /// <summary>Grain calls under way at a time.</summary>
-    private const int Parallelism = 64;
+    private IGrainFactory Grains => silo.Services.GetRequiredService<IGrainFactory>();
 
-    public async Task WatchAsync(CancellationToken stopping)
+    public Task WatchAsync(CancellationToken stopping) => WatchLoop.RunAsync(() => JudgeAsync(stopping), LogNotJudged, time, stopping);
+
+    private async Task<bool> JudgeAsync(CancellationToken stopping)
     {
-        await WatchLoop.RunAsync(JudgeAsync, LogNotJudged, time, stopping);
+        var replaced = settings.NextReplacement;
+        await CloseAsync(settings.Now).WaitAsync(stopping);
 
-        async Task<bool> JudgeAsync()
+        // A subscription that the former rights have allowed may still be on its way to its channel.
+        if (await Task.WhenAny(replaced, Task.Delay(TimerRange.Fit(streaming.RequestTimeout), time, stopping)) != replaced)
         {
-            var replaced = settings.NextReplacement;
+            stopping.ThrowIfCancellationRequested();
             await CloseAsync(settings.Now).WaitAsync(stopping);
             await replaced.WaitAsync(stopping);
-            return false;
         }
+
+        return false;
     }
 
     private async Task CloseAsync(GatewaySettings now)
@@ -40,48 +45,41 @@ internal sealed partial class DeniedSessions(
             return;
         }
 
-        var grains = silo.Services.GetRequiredService<IGrainFactory>();
-        var read = new Dictionary<string, Task<ChannelStats?>>(StringComparer.Ordinal);
-        foreach (var some in (await silo.Services.GetRequiredService<SessionDirectory>().ListAsync()).Chunk(Parallelism))
+        var read = new Dictionary<string, ChannelStats?>(StringComparer.Ordinal);
+        var denied = new Dictionary<string, string>(StringComparer.Ordinal);
+        var sessions = await silo.Services.GetRequiredService<SessionDirectory>().ListAsync();
+        foreach (var (client, session) in sessions)
         {
-            var denied = new List<(string Client, SessionState Session, string Channel)>();
-            foreach (var (client, session) in some)
+            if (await FindDeniedAsync(now, client, session, read) is { } channel)
             {
-                if (await FindDeniedAsync(client, session) is { } channel)
-                {
-                    denied.Add((client, session, channel));
-                }
+                denied[client] = ChannelKey.Parse(channel).Name;
             }
-
-            await Task.WhenAll(denied.Select(async one =>
-            {
-                if (await grains.GetGrain<IClientGrain>(one.Client).CloseAsync(new SessionEpoch(one.Session.Epoch)))
-                {
-                    LogClosed(one.Client, one.Session.User, ChannelKey.Parse(one.Channel).Name);
-                }
-            }));
         }
 
-        // A session also lists the channels that it has left. One that cannot be read is taken to have the subscription still.
-        async Task<string?> FindDeniedAsync(string client, SessionState session)
-        {
-            foreach (var channel in session.Channels.Where(IsDenied))
-            {
-                if (!read.TryGetValue(channel, out var stats))
-                {
-                    read[channel] = stats = grains.GetGrain<IMonitoringGrain>(0).GetChannelAsync(new ChannelName(channel), withSubscriptions: true);
-                }
+        await Grains.CloseSessionsAsync(
+            sessions.Where(session => denied.ContainsKey(session.Key)), client => LogClosed(client, sessions[client].User, denied[client]));
+    }
 
-                if (await stats is not { } known || known.Subscriptions.Any(member => member.ClientId == client && !member.IsOffline))
-                {
-                    return channel;
-                }
+    /// <summary>A subscribed channel or pattern that the user may not have. Each channel is read once, into <paramref name="read"/>.</summary>
+    private async Task<string?> FindDeniedAsync(GatewaySettings now, string client, SessionState session, Dictionary<string, ChannelStats?> read)
+    {
+        foreach (var channel in session.Channels.Where(IsDenied))
+        {
+            if (!read.TryGetValue(channel, out var stats))
+            {
+                read[channel] = stats = await Grains.GetGrain<IMonitoringGrain>(0).GetChannelAsync(new ChannelName(channel), withSubscriptions: true);
             }
 
-            return session.Wildcards.Values.Select(static wildcard => wildcard.Pattern).FirstOrDefault(IsDenied);
-
-            bool IsDenied(string name) => ChannelKey.Parse(name) is var key && now.DeniesChannel(key.Account, session.User, streaming.ClusterId, key.Name);
+            // A session also lists the channels that it has left. One that cannot be read is taken to have the subscription still.
+            if (stats is null || stats.Subscriptions.Any(member => member.ClientId == client && !member.IsOffline))
+            {
+                return channel;
+            }
         }
+
+        return session.Wildcards.Values.Select(static wildcard => wildcard.Pattern).FirstOrDefault(IsDenied);
+
+        bool IsDenied(string name) => ChannelKey.Parse(name) is var key && now.DeniesChannel(key.Account, session.User, streaming.ClusterId, key.Name);
     }
 
     [LoggerMessage(5123, LogLevel.Warning, "[Client:{Client}] Closed, since user {User} may no longer subscribe to {Channel}")]

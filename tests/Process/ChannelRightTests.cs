@@ -36,6 +36,11 @@ public sealed class ChannelRightTests
         Assert.Null(await salaries.NextOrNullAsync(Timeouts.Silence));
         Assert.NotEmpty((await clerk.PingAsync()).Payload);
 
+        // The standby still has the former rights, as any server has for a request that is on its way during the reload.
+        var late = await StanClient.ConnectAsync(connection);
+        await late.SubscribeAsync(isWildcard ? ">" : "salary.eu");
+        await active.WaitForLogAsync($"[Client:{late.Id}] Closed, since user shop may no longer subscribe");
+
         ServerLaunch Launch(params string[] flags) =>
             new() { Directory = directory.File("data"), Flags = ["-c", file, "-ft_group", "pair", "-cluster_name", "pair", .. flags] };
 

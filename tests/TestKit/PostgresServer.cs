@@ -115,6 +115,15 @@ public sealed class PostgresServer : IAsyncDisposable
     /// <summary>Saves the present data for <see cref="RestoreAsync"/>.</summary>
     public Task DumpAsync() => RunAsync("pg_dump", "-h", $"{_address}", "-p", $"{Port}", "-U", Superuser, "--clean", "-f", _directory.File("saved.sql"));
 
+    /// <summary>Starts another server with the present data.</summary>
+    public async Task<PostgresServer> StartCopyAsync()
+    {
+        await DumpAsync();
+        var copy = await StartAsync(_address);
+        await copy.QueryAsync("-q", "-f", _directory.File("saved.sql"));
+        return copy;
+    }
+
     /// <summary>Puts the saved data back in one transaction. Connections stay open.</summary>
     public Task RestoreAsync() => QueryAsync("-q", "-1", "-v", "ON_ERROR_STOP=1", "-f", _directory.File("saved.sql"));
 

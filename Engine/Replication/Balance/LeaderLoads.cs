@@ -11,6 +11,18 @@ internal sealed class LeaderLoads(TimeSpan probation)
     private readonly Lock _gate = new();
     private readonly SortedDictionary<SiloNumber, Load> _loads = [];
 
+    /// <summary>Whether another silo says that it may lead, for however short a time. It does so only once it serves clients.</summary>
+    public bool HasAny
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _loads.Count > 0;
+            }
+        }
+    }
+
     /// <summary>Records how many groups a silo leads, and whether it may lead.</summary>
     public void OnHeartbeat(SiloNumber silo, int led, bool mayLead, long now)
     {

@@ -66,26 +66,66 @@ public sealed class MetadataTests
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task Session_does_not_return_when_the_sessions_are_kept_at_their_former_place_again(bool beginsInDatabase)
+    [InlineData("database", "servers")]
+    [InlineData("servers", "database")]
+    [InlineData("database", "empty database")]
+    [InlineData("database", "copy")]
+    public async Task Session_does_not_return_when_the_sessions_are_kept_at_their_former_place_again(string former, string meanwhile)
     {
         Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
         await using var database = await PostgresServer.StartAsync();
+        await database.ExecuteAsync("CREATE DATABASE first");
         using var directory = new TemporaryDirectory();
         var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf") };
-        await using var first = await StartAsync(launch, "data", beginsInDatabase ? database : null);
+        await using var first = await StartAtAsync(former);
         await using var before = await NatsConnection.ConnectAsync(first.Port);
         var old = await StanClient.ConnectAsync(before);
         await old.SubscribeAsync("orders");
         await first.KillAsync();
-        await using var second = await StartAsync(launch, "data", beginsInDatabase ? null : database);
+        await database.ExecuteAsync($"CREATE DATABASE second TEMPLATE {(meanwhile == "copy" ? "first" : "template0")}");
+        await using var second = await StartAtAsync(meanwhile);
         await second.KillAsync();
 
-        await using var third = await StartAsync(launch, "data", beginsInDatabase ? database : null);
+        await using var third = await StartAtAsync(former);
         await using var after = await NatsConnection.ConnectAsync(third.Port);
         var ack = await (await StanClient.ConnectAsync(after)).SendAsync(old.NewMessage("orders", "x"u8));
         Assert.Equal("stan: invalid publish request", ack.Error);
+
+        Task<ServerProcess> StartAtAsync(string place) =>
+            StartAsync(launch, "data", place == "servers" ? null : database, name: place == "database" ? "first" : "second");
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Sessions_outlast_one_server_that_is_started_once_without_the_database(bool hasOldCopy)
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        int[] routes = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
+        await using ServerProcess a = await BeginAsync(0, database), b = await BeginAsync(1, database), c = await BeginAsync(2, database);
+        await Task.WhenAll(((ServerProcess[])[a, b, c]).Select(static server => server.ReadyAsync(3 * Timeouts.Long)));
+        await using var connection = await NatsConnection.ConnectAsync(a.Port);
+        var client = await StanClient.ConnectAsync(connection);
+        var orders = await client.SubscribeAsync("orders");
+
+        await using var copy = hasOldCopy ? await database.StartCopyAsync() : null;
+        await c.StopAsync();
+        await using var again = await BeginAsync(2, database);
+        await again.ReadyAsync(3 * Timeouts.Long);
+        await again.StopAsync();
+
+        await using var mistaken = await BeginAsync(2, copy);
+        await (hasOldCopy ? mistaken.WaitForLogAsync("Waiting until all running servers") : mistaken.ReadyAsync(3 * Timeouts.Long));
+        await mistaken.StopAsync();
+        await using var corrected = await BeginAsync(2, database);
+        await corrected.ReadyAsync(3 * Timeouts.Long);
+
+        await client.PublishAsync("orders", "after");
+        await orders.TakeAndAckAsync(1);
+
+        Task<ServerProcess> BeginAsync(int number, PostgresServer? database) => BeginMemberAsync(directory, routes, number, database);
     }
 
     /// <summary>Its subscriptions are not in a restored or an empty directory, and the client would wait for messages for ever.</summary>
@@ -109,6 +149,26 @@ public sealed class MetadataTests
         var ack = await (await StanClient.ConnectAsync(after)).SendAsync(old.NewMessage("orders", "x"u8));
         Assert.Equal(holds ? "" : "stan: invalid publish request", ack.Error);
         await (await StanClient.ConnectAsync(after, old.Id)).PublishAsync("orders", "again");
+    }
+
+    [Fact]
+    public async Task Start_closes_no_session_for_a_failover_long_ago()
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf") };
+        await using var first = await StartAsync(launch, "data", database, """hb_interval: "1s", hb_fail_count: 3""");
+        const string Claims = "FROM bayou.GrainState WHERE GrainTypeString = 'store-claim'";
+        Assert.Equal("DELETE 1", (await database.ExecuteAsync($"DELETE {Claims}")).Trim());
+        await Eventually.HoldsAsync(async () => (await database.ExecuteAsync($"SELECT count(*) {Claims}")).Trim() == "1");
+        await using var before = await NatsConnection.ConnectAsync(first.Port);
+        var old = await StanClient.ConnectAsync(before);
+        await first.KillAsync();
+
+        await using var second = await StartAsync(launch, "data", database);
+        await using var after = await NatsConnection.ConnectAsync(second.Port);
+        Assert.Empty((await (await StanClient.ConnectAsync(after)).SendAsync(old.NewMessage("orders", "x"u8))).Error);
     }
 
     [Fact]
@@ -203,29 +263,35 @@ public sealed class MetadataTests
             return (await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken)).Contains(text, StringComparison.Ordinal);
         }
 
-        async Task<ServerProcess> BeginAsync(int number)
-        {
-            var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File($"n{number}.conf") };
-            await File.WriteAllTextAsync(launch.ConfigurationFile, $$"""
-                listen: 127.0.0.1:{{launch.Port}}
-                http: 127.0.0.1:{{launch.MonitoringPort}}
-                cluster { name: here, listen: 127.0.0.1:{{routes[number]}}, routes: [ "nats://127.0.0.1:{{routes[(number + 1) % 3]}}" ] }
-                streaming { dir: n{{number}}, hb_interval: "1s", hb_fail_count: 1, cluster { node_id: n{{number}}, peers: [ n0, n1, n2 ] } }
-                bayou { metadata: postgres, postgres: "{{database.ConnectionString}}" }
-                """, TestContext.Current.CancellationToken);
-            return ServerProcess.Begin(launch);
-        }
+        Task<ServerProcess> BeginAsync(int number) => BeginMemberAsync(directory, routes, number, database, """hb_interval: "1s", hb_fail_count: 1""");
     }
 
-    private static async Task<ServerProcess> StartAsync(ServerLaunch launch, string data, PostgresServer? database, string streaming = "")
+    private static async Task<ServerProcess> BeginMemberAsync(
+        TemporaryDirectory directory, int[] routes, int number, PostgresServer? database, string streaming = "")
     {
-        var metadata = database is null ? "" : $"bayou {{ metadata: postgres, postgres: \"{database.ConnectionString}\" }}";
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File($"n{number}.conf") };
+        await File.WriteAllTextAsync(launch.ConfigurationFile, $$"""
+            listen: 127.0.0.1:{{launch.Port}}
+            http: 127.0.0.1:{{launch.MonitoringPort}}
+            cluster { name: here, listen: 127.0.0.1:{{routes[number]}}, routes: [ "nats://127.0.0.1:{{routes[(number + 1) % 3]}}" ] }
+            streaming { dir: n{{number}}, cluster { node_id: n{{number}}, peers: [ n0, n1, n2 ] }, {{streaming}} }
+            {{MetadataIn(database, "postgres")}}
+            """, TestContext.Current.CancellationToken);
+        return ServerProcess.Begin(launch);
+    }
+
+    private static string MetadataIn(PostgresServer? database, string name) =>
+        database is null ? "" : $"bayou {{ metadata: postgres, postgres: \"{database.ConnectionString};Database={name}\" }}";
+
+    private static async Task<ServerProcess> StartAsync(
+        ServerLaunch launch, string data, PostgresServer? database, string streaming = "", string name = "postgres")
+    {
         await File.WriteAllTextAsync(launch.ConfigurationFile!, $$"""
             listen: 127.0.0.1:{{launch.Port}}
             http: 127.0.0.1:{{launch.MonitoringPort}}
             cluster { name: here, listen: 127.0.0.1:{{FreePort.Find()}} }
             streaming { dir: {{data}}, cluster { node_id: a, bootstrap: true }, {{streaming}} }
-            {{metadata}}
+            {{MetadataIn(database, name)}}
             """, TestContext.Current.CancellationToken);
         return await ServerProcess.StartAsync(launch);
     }
