@@ -151,20 +151,10 @@ internal sealed class ServiceImport(AccountTable accounts, Account importer, Acc
     private bool ReachesOwner(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> stored)
     {
         var tree = exporter.Router.Tree;
-        if (!tree.IsMapped(subject))
-        {
-            return ShareStream(tree, subject, stored);
-        }
+        return tree.IsMapped(subject) ? MayShareStream(tree, subject, stored.ToArray()) : ShareStream(tree, subject, stored);
 
-        foreach (var (mapped, _) in tree.FindDestinations(subject))
-        {
-            if (ShareStream(tree, mapped, stored))
-            {
-                return true;
-            }
-        }
-
-        return false;
+        static bool MayShareStream(SubjectTree tree, ReadOnlySpan<byte> subject, byte[] stored) =>
+            tree.MayLeadTo(subject, mapped => ShareStream(tree, mapped, stored));
     }
 
     /// <summary>Forwards the long form of an ack, unless the account imports that form too.</summary>

@@ -271,33 +271,22 @@ internal readonly struct ClientCommands(ClientSession session) : IClientCommandH
             return true;
         }
 
-        return !IsAnsweredByServer(command.ReplyTo) || !(permissions.MayAnswer || IsAnsweredByServer(command.Subject))
+        // Mappings apply to the answer of an imported service, and not to the server's own.
+        var isServed = LeadsToServer(command.ReplyTo) || (Connection.Account.Router.Tree.HasMappings && IsServed(Connection, command.ReplyTo));
+        return !isServed || !(permissions.MayAnswer || LeadsToServer(command.Subject))
             || (permissions.Grants(command.ReplyTo) && Connection.Account.Router.Tree.GrantsDestinations(permissions, command.ReplyTo));
     }
 
-    private bool IsAnsweredByServer(ReadOnlySpan<byte> subject)
-    {
-        var tree = Connection.Account.Router.Tree;
-        if (!tree.IsMapped(subject))
-        {
-            return IsServed(subject);
-        }
+    private bool LeadsToServer(ReadOnlySpan<byte> subject) =>
+        Connection.Account.Router.Tree.IsMapped(subject) ? IsMappedToServer(Connection, subject) : IsServed(Connection, subject);
 
-        foreach (var (destination, _) in tree.FindDestinations(subject))
-        {
-            if (IsServed(destination))
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
+    private static bool IsMappedToServer(ClientConnection connection, ReadOnlySpan<byte> subject) =>
+        connection.Account.Router.Tree.MayLeadTo(subject, mapped => IsServed(connection, mapped));
 
     /// <summary>The answer of an imported service enters this account with all rights too, as does the answer to an answer.</summary>
-    private bool IsServed(ReadOnlySpan<byte> subject) => subject.StartsWith("$JS."u8) || subject.StartsWith("$SYS."u8) || subject.StartsWith("_R_."u8)
-        || Connection.Account.HasImported(subject)
-        || Array.Exists(Connection.Dispatcher.Match(subject).Internals, static own => own.Subscriber is { IsSilent: false });
+    private static bool IsServed(ClientConnection connection, ReadOnlySpan<byte> subject) =>
+        subject.StartsWith("$JS."u8) || subject.StartsWith("$SYS."u8) || subject.StartsWith("_R_."u8) || connection.Account.HasImported(subject)
+        || Array.Exists(connection.Dispatcher.MatchAsWritten(subject).Internals, static own => own.Subscriber is { IsSilent: false });
 
     private void AcknowledgeIfVerbose()
     {

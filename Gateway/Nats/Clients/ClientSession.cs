@@ -226,7 +226,7 @@ internal sealed partial class ClientSession : IDisposable
     /// <summary>Sends the requester a no-responders status, if one of its own subscriptions matches the reply subject.</summary>
     public void SendNoResponders(ReadOnlySpan<byte> subject, ReadOnlySpan<byte> replyTo)
     {
-        foreach (var subscription in Connection.Dispatcher.Match(replyTo).Plain)
+        foreach (var subscription in Connection.Dispatcher.MatchAsWritten(replyTo).Plain)
         {
             if (!ReferenceEquals(subscription.Connection, Connection))
             {

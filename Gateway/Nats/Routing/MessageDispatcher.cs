@@ -27,6 +27,9 @@ internal sealed partial class MessageDispatcher(SubjectRouter router, ulong seed
     /// <summary>The match of a subject.</summary>
     public MatchResult Match(ReadOnlySpan<byte> subject) => _cache.Get(_tree, subject);
 
+    /// <summary>The match that a message of the server has, to which no mapping applies.</summary>
+    public MatchResult MatchAsWritten(ReadOnlySpan<byte> subject) => _tree.IsMapped(subject) ? _tree.Match(subject) : Match(subject);
+
     /// <summary>Queues a message of a client, or of this server, for every receiver. They get it when <see cref="Flush"/> is called, at the latest.</summary>
     public PublishOutcome Dispatch(in PublishedMessage message) => Dispatch<LocalSource, Untraced>(message, default);
 

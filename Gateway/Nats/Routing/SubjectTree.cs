@@ -130,6 +130,10 @@ internal sealed class SubjectTree
     public List<(byte[] Subject, int Weight)> FindDestinations(ReadOnlySpan<byte> subject) =>
         _mappings?.FindDestinations(subject) ?? [(subject.ToArray(), 100)];
 
+    /// <summary>Whether a client's message on a subject may go to one that meets a condition. With random tokens it may go anywhere.</summary>
+    public bool MayLeadTo(ReadOnlySpan<byte> subject, Predicate<byte[]> condition) =>
+        _mappings?.HasRandomTokens(subject) == true || FindDestinations(subject).Exists(one => condition(one.Subject));
+
     /// <summary>
     /// Whether permissions are sure to refuse a client's message on a subject. Those of a mapped one are checked against the destination that is drawn later.
     /// </summary>

@@ -113,6 +113,26 @@ public sealed class AimedOutputTests(AimedOutputTests.Servers servers) : IClassF
         Assert.Equal(1, await ReadStateAsync(guest, "last_seq"));
     }
 
+    /// <summary>A mapping applies neither to an answer of the server nor behind another mapping, and a random token may lead anywhere.</summary>
+    [Theory]
+    [InlineData("$JS.API.INFO", "kept.aside.{0}")]
+    [InlineData("mapped.aside.{0}", "kept.{1}.a")]
+    [InlineData("other.INFO", "drawn.{0}")]
+    public async Task Mapping_does_not_hide_a_stream_from_the_check_of_the_reply(string subject, string replyTo)
+    {
+        var guest = await servers.Hub.ConnectAsync("guest");
+        await CreateAsync(guest, Features);
+        await guest.AskJetStreamAsync(
+            "STREAM.CREATE." + _own, $$"""{"name":"{{_own}}","subjects":["aside.{{_own}}","kept.aside.{{_own}}","kept.{{_own}}.7"]}""");
+
+        guest.Publish(Fill(subject), [], Fill(replyTo));
+
+        await guest.RoundTripAsync();
+        Assert.Contains("Permissions Violation for Publish with Reply", Assert.Single(guest.Errors), StringComparison.Ordinal);
+
+        string Fill(string form) => string.Format(provider: null, form, _own, _kept);
+    }
+
     [Fact]
     public async Task Server_does_not_answer_into_a_bucket_under_its_domain_either()
     {
@@ -251,7 +271,10 @@ public sealed class AimedOutputTests(AimedOutputTests.Servers servers) : IClassF
                       { service: { account: OTHER, subject: "$JS.API.INFO" }, to: "other.INFO" }
                       { service: { account: OTHER, subject: service }, to: "kept.service" }
                     ]
-                    mappings { "mapped.*": "$1" }
+                    mappings {
+                      "mapped.*": "$1", "mapped.aside.*": "aside.$1", "aside.*": "nowhere.$1", "kept.aside.*": "nowhere.$1"
+                      "drawn.*": "kept.$1.{{"{{random(1000)}}"}}"
+                    }
                     users: [
                       { user: ann, password: ann }
                       { user: guest, password: guest, permissions { publish { deny: [ "kept.>", "$KV.>", "_INBOX.>", "$JS.API.STREAM.DELETE.>" ] } } }

@@ -19,6 +19,9 @@ public sealed class GuestsWorkload(World world) : Workload(world)
     private const string Prefix = "HOST.API";
     private const string Reader = "reader";
     private const string Echo = "host.echo";
+
+    /// <summary>A subject of the guarded stream that a mapping leads elsewhere, though not for the server's own answers.</summary>
+    private const string Aside = Guarded + ".aside";
     private const int Entries = 5;
     private const int NameInUse = 10013;
 
@@ -65,6 +68,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
             ["deny"] = new JsonArray($"$JS.API.STREAM.MSG.GET.{Guarded}"),
         };
         _clerk = _host.AddUser("clerk", new JsonObject { ["publish"] = rights });
+        _host.Settings.Block("mappings")[Aside] = "nowhere";
         sites.Share("service", Echo);
         _caller = sites.Importer.AddUser("caller", new JsonObject { ["publish"] = new JsonArray(Echo) });
     }
@@ -300,7 +304,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
         guest.Client.Nats.Publish(message.Subject, message.Payload);
     }
 
-    /// <summary>A right means the same in each spelling of a subject: under the domain of the site, and in the long form of an ack.</summary>
+    /// <summary>A right means the same in each spelling of a subject: under the domain of the site, in the long form of an ack, and behind a mapping.</summary>
     private async Task RespellAsync(Login login)
     {
         var nats = Connect(_site, login, "clerk");
@@ -321,6 +325,7 @@ public sealed class GuestsWorkload(World world) : Workload(world)
             }
 
             nats.Publish(ack, "+NXT"u8, replyTo: inbox);
+            nats.Publish("$JS.API.INFO", [], replyTo: Aside);
         }
 
         void OnAnswer(NatsMessage answer)
