@@ -52,7 +52,7 @@ public sealed class InProcessClients
         }
     }
 
-    private sealed class PipeConnection(string id, Pipe toServer, Pipe toClient)
+    internal sealed class PipeConnection(string id, Pipe toServer, Pipe toClient)
         : DefaultConnectionContext(id, new Side(toServer.Reader, toClient.Writer), new Side(toServer.Reader, toClient.Writer))
     {
         /// <summary>The base class would cancel its token on a pool thread, which ends the process if the connection is disposed of by then.</summary>
