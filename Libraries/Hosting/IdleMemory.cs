@@ -23,8 +23,7 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
     /// <summary>Compacting a larger heap would pause the server for so long that other servers could suspect it dead.</summary>
     private const long MaxCompactedBytes = 96 << 20;
 
-    /// <summary>Messages stay cached for once or twice this many intervals. Otherwise a quiet server would go on filling its cache for hours.</summary>
-    private const int CacheIntervals = 12;
+    private const int IntervalsPerMinute = 12;
 
     /// <summary>To collect a larger heap every minute would cost more than a hundredth of a processor.</summary>
     private const long MaxSweptBytes = 512 << 20;
@@ -45,8 +44,9 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
         var (allocated, settled, steps) = (GC.GetTotalAllocatedBytes(), 0L, 0);
         for (var tick = 1L; await timer.WaitForNextTickAsync(stoppingToken); tick++)
         {
-            if (tick % CacheIntervals == 0)
+            if (tick % IntervalsPerMinute == 0)
             {
+                // Messages stay cached for a minute or two. Otherwise a quiet server would go on filling its cache for hours.
                 store?.AgeCache();
                 buffers.Age();
                 Sweep(isAtRest: steps > 0);
@@ -65,7 +65,7 @@ internal sealed class IdleMemory(ReceiveBufferPool buffers, TimeProvider time, I
                 _program.Look();
                 GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
             }
-            else if (steps is 2 or 8 || (steps % CacheIntervals == 8 && Environment.WorkingSet > settled + GrowthBytes))
+            else if (steps is 2 or 8 || (steps % IntervalsPerMinute == 8 && Environment.WorkingSet > settled + GrowthBytes))
             {
                 // Compacts twice after work, since the grains and caches of finished work are released within half a minute. After that once a minute
                 // at most: a few messages a second bring the program's pages back at once, and each compaction pauses them.

@@ -39,8 +39,8 @@ internal sealed class ProgramPages
         var (found, mapping) = (new HashSet<string>(StringComparer.Ordinal), "");
         foreach (var line in File.Exists(Mappings) ? File.ReadLines(Mappings) : [])
         {
-            // Of the fields, which begin with a capital, only three matter. To split all of them would allocate many megabytes.
-            if (line is [< 'A' or > 'Z', ..] or ['A', 'n', ..] or ['S', 'w', ..] or ['V', ..]
+            // To split every line would allocate many megabytes.
+            if (IsWanted(line)
                 && line.Split(' ', 6, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) is [var first, var second, ..] words)
             {
                 if (!first.EndsWith(':'))
@@ -60,6 +60,10 @@ internal sealed class ProgramPages
 
         return found;
     }
+
+    /// <summary>Whether a line begins a mapping or is one of the three fields that matter. Fields begin with a capital, and addresses do not.</summary>
+    private static bool IsWanted(ReadOnlySpan<char> line) =>
+        line is [< 'A' or > 'Z', ..] || line.StartsWith("Anonymous:") || line.StartsWith("Swap:") || line.StartsWith("VmFlags:");
 
     private static bool IsCode(string file) => file == Environment.ProcessPath || file.EndsWith(".dll", StringComparison.Ordinal)
         || (Path.GetFileName(file) is var name && name.StartsWith("lib", StringComparison.Ordinal) && name.Contains(".so", StringComparison.Ordinal));

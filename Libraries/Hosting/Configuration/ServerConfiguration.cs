@@ -178,7 +178,7 @@ internal static class ServerConfiguration
         return report.Errors.Count == 0 && (options.Streaming.Store == StoreKind.Sql || IsReleased(directory) || (former is not null && IsReleased(former)));
 
         bool IsReleased(string store) => environment.HasFile(Path.Combine(store, StagedStore.IdentityFiles + "a"))
-            && !environment.HasFile(Path.Combine(store, CreationNote.Name)) && !environment.HasFile(Path.Combine(store, StagedStore.RestoreNote));
+            && !environment.HasFile(Path.Combine(store, CreationNote.Name)) && !environment.HasFile(Path.Combine(store, RestoreNote.Name));
     }
 
     private static LoadResult Refused(List<string> errors) =>

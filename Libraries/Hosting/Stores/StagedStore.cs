@@ -1,4 +1,3 @@
-using Bayou.Hosting.Configuration;
 using Bayou.Import;
 using Bayou.Storage;
 using Bayou.Storage.Disk;
@@ -20,9 +19,6 @@ internal sealed class StagedStore : IImportTarget
 
     /// <summary>The files by which a directory counts as a store. They move last.</summary>
     public const string IdentityFiles = "IDENT.";
-
-    /// <summary>Tells a store that a command has filled from one of a release, since neither has a <see cref="CreationNote"/>.</summary>
-    public const string RestoreNote = "RESTORED";
 
     private readonly string _directory;
     private readonly RealDisk _disk;
@@ -172,7 +168,7 @@ internal sealed class StagedStore : IImportTarget
         CloseStore();
         if (Path.GetFileName(Folder) == Restoring)
         {
-            NoteFile.Write(Folder, RestoreNote, ServerConfiguration.Version + "\n");
+            RestoreNote.Write(Folder);
         }
 
         _removes = default;

@@ -23,7 +23,10 @@ namespace Bayou.Gateway.Logins.Operators;
 [JsonSerializable(typeof(string[]))]
 internal sealed partial class JwtJson : JsonSerializerContext
 {
-    /// <summary>Made at its first use, since <see cref="Default"/> is set by an initializer of the generated part.</summary>
+    /// <summary>
+    /// Made at its first use, since <see cref="Default"/> is set by an initializer of the generated part. <see cref="JwtReader.WithoutNulls"/> leaves a
+    /// trailing comma where the last property was null.
+    /// </summary>
     private static JsonSerializerOptions Reading => field ??= new(Default.Options) { RespectNullableAnnotations = true, AllowTrailingCommas = true };
 
     public static JsonTypeInfo<T> ToRead<T>() => Reading.GetTypeInfo<T>();
