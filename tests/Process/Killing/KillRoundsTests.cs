@@ -24,7 +24,11 @@ public sealed class KillRoundsTests(ITestOutputHelper output)
         output.WriteLine($"{rounds} rounds, BAYOU_SEED={seed}");
 
         using var directory = new TemporaryDirectory();
-        var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path });
+        var file = directory.File("bayou.conf");
+
+        // A starting server holds publishes for this long and then refuses them. On a busy machine a start may outlast the usual ten seconds.
+        await File.WriteAllTextAsync(file, """bayou { request_timeout: "2m" }""", TestContext.Current.CancellationToken);
+        var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", file] });
         try
         {
             await using var round = await KillRound.StartAsync(server.Port, Channels, mayBeRefused: false);
