@@ -218,8 +218,8 @@ public sealed class Destination
 
         public TimeSpan? ExcusedAt { get; set; }
 
-        /// <summary>Whether its original may be gone. The first to arrive may then be a copy, which has no place in the order.</summary>
-        public bool MayBeOnlyCopy => Sends > 1 && (ExcusedAt is not null || WasExcusedInOriginal);
+        /// <summary>Whether its original may be gone, or was not owed. The first to arrive may then be a copy, which has no place in the order.</summary>
+        public bool MayBeOnlyCopy => Sends > 1 && (!IsExpected || ExcusedAt is not null || WasExcusedInOriginal);
 
         /// <summary>Whether the destination that was backed up has excused it.</summary>
         public bool WasExcusedInOriginal { get; init; }

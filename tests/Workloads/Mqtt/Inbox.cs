@@ -40,6 +40,12 @@ public sealed class Inbox
     public void Receive(Post post, MqttMessage delivery, Device device, MqttConnection connection)
     {
         Owed.Allow(post.Message);
+        if (post is { IsSentAgain: true, IsStoredOnce: false })
+        {
+            // A paused server may store the first try minutes after another has stored the second.
+            Owed.AllowRepeat(post.Message);
+        }
+
         Owed.Receive(delivery.Payload, $"with QoS {delivery.Qos} as {device.Name} at {connection.Server}", delivery.IsDuplicate);
         Owed.Finish(post.Message, device.Name);
         var copy = (post, IsShared ? "" : device.Subscriptions.FindFilter(delivery.NumberOf(PropertyKind.SubscriptionIdentifier)));

@@ -10,8 +10,8 @@ namespace Bayou.Workloads.Mqtt;
 /// <param name="site">Where it was published. Other sites are owed nothing.</param>
 public sealed class Post(Message message, MqttMessage sent, Site site)
 {
-    /// <summary>No world lasts that long.</summary>
-    public const int LongExpiry = 3600;
+    /// <summary>No world with MQTT lasts that long, not even a soak with the checks of its backups.</summary>
+    public const int LongExpiry = 86_400;
 
     public Message Message => message;
 
