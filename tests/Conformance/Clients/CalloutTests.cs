@@ -14,6 +14,9 @@ namespace Bayou.Conformance.Clients;
 /// <summary>Logins about which a service decides (auth callout). It is written with packages from npm alone, as for nats-server from 2.10 on.</summary>
 public sealed class CalloutTests(NodePrograms programs) : IDisposable
 {
+    /// <summary>The service takes seconds to answer on a busy machine.</summary>
+    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+
     private readonly TestOperator _operator = new();
     private readonly TestUserKey _curve = new(PrefixByte.Curve);
     private readonly TestUserKey _tenant = new(PrefixByte.Account);
@@ -28,6 +31,7 @@ public sealed class CalloutTests(NodePrograms programs) : IDisposable
         Users = [new GatewayUser { Name = "auth", Password = "p", Account = "AUTH" }],
         Callout = new CalloutOptions { Issuer = _operator.Account.Public, Account = "AUTH", AuthUsers = ["auth"], EncryptionKey = _curve.Public },
         WebSocket = WebSockets.Plain,
+        AuthTimeout = Patience,
     };
 
     [Fact]
@@ -54,8 +58,6 @@ public sealed class CalloutTests(NodePrograms programs) : IDisposable
         var url = new LeafUrl("nats-leaf", new RouteUrl("127.0.0.1", port) { User = "harbour", Password = "harbour" });
         await using var hub = await GatewayServer.StartAsync(Configured with
         {
-            // The service answers about the leaf and a client at once, which takes seconds on a busy machine.
-            AuthTimeout = TimeSpan.FromSeconds(30),
             Leaves = new() { IsUsed = true, Host = IPAddress.Loopback, Port = port },
         });
         await using var leaf = await GatewayServer.StartAsync(new GatewayOptions { Leaves = new() { IsUsed = true, Remotes = [new() { Urls = [url] }] } });
@@ -72,6 +74,7 @@ public sealed class CalloutTests(NodePrograms programs) : IDisposable
         var authorization = new { auth_users = new[] { _service.Public }, allowed_accounts = new[] { _tenant.Public } };
         var options = new GatewayOptions
         {
+            AuthTimeout = Patience,
             Operator = new OperatorOptions
             {
                 Operators = [_operator.Jwt],
