@@ -25,20 +25,20 @@ public sealed class ChannelRightTests
         var (salaries, news) = (await clerk.SubscribeAsync(isWildcard ? ">" : "salary.eu"), await reader.SubscribeAsync("news"));
         await reader.PublishAsync("salary.eu", "before");
         await salaries.TakeAndAckAsync(1);
+        var late = await StanClient.ConnectAsync(connection);
 
         await ConfigureAsync("test-cluster.salary.>");
         active.Reload();
         await active.WaitForLogAsync($"[Client:{clerk.Id}] Closed, since user shop may no longer subscribe");
+
+        // The standby still has the former rights, as any server has for a request that is on its way during the reload.
+        await late.SubscribeAsync(isWildcard ? ">" : "salary.eu");
         await reader.PublishAsync("salary.eu", "denied");
         await reader.PublishAsync("news", "open");
 
         await news.TakeAndAckAsync(1);
         Assert.Null(await salaries.NextOrNullAsync(Timeouts.Silence));
         Assert.NotEmpty((await clerk.PingAsync()).Payload);
-
-        // The standby still has the former rights, as any server has for a request that is on its way during the reload.
-        var late = await StanClient.ConnectAsync(connection);
-        await late.SubscribeAsync(isWildcard ? ">" : "salary.eu");
         await active.WaitForLogAsync($"[Client:{late.Id}] Closed, since user shop may no longer subscribe");
 
         ServerLaunch Launch(params string[] flags) =>
