@@ -43,6 +43,9 @@ public sealed class Destination
     /// <summary>Lets a message arrive once more than the promise says, since a client or the operator has sent it again.</summary>
     public void AllowRepeat(Message message) => ClaimOf(message).Sends++;
 
+    /// <summary>Says that a copy of a message may be stored at any later time, so that a receiver that was not owed the original may get it last.</summary>
+    public void AllowLateCopy(Message message) => ClaimOf(message).HasLateCopy = true;
+
     /// <summary>Takes the next arrival for no sign of a circle, since the receiver has held back its ack and the protocol demands the repeat.</summary>
     public void OweRepeat(Message message) => ClaimOf(message).OwedRepeats++;
 
@@ -152,6 +155,7 @@ public sealed class Destination
                 IsDoneInBackup = claim.AckStoredAt <= backup.BegunAt,
                 WasExcusedInOriginal = claim.ExcusedAt <= backup.EndedAt,
                 Sends = claim.Sends,
+                HasLateCopy = claim.HasLateCopy,
             };
             if (twin._claims[message].IsDoneInBackup)
             {
@@ -204,6 +208,8 @@ public sealed class Destination
 
         public int Sends { get; set; } = 1;
 
+        public bool HasLateCopy { get; set; }
+
         public int Arrivals { get; set; }
 
         public int PlainRepeats { get; set; }
@@ -219,7 +225,7 @@ public sealed class Destination
         public TimeSpan? ExcusedAt { get; set; }
 
         /// <summary>Whether its original may be gone, or was not owed. The first to arrive may then be a copy, which has no place in the order.</summary>
-        public bool MayBeOnlyCopy => Sends > 1 && (!IsExpected || ExcusedAt is not null || WasExcusedInOriginal);
+        public bool MayBeOnlyCopy => (HasLateCopy && !IsExpected) || ((HasLateCopy || Sends > 1) && (ExcusedAt is not null || WasExcusedInOriginal));
 
         /// <summary>Whether the destination that was backed up has excused it.</summary>
         public bool WasExcusedInOriginal { get; init; }

@@ -43,7 +43,7 @@ public sealed class Inbox
         if (post is { IsSentAgain: true, IsStoredOnce: false })
         {
             // A paused server may store the first try minutes after another has stored the second.
-            Owed.AllowRepeat(post.Message);
+            Owed.AllowLateCopy(post.Message);
         }
 
         Owed.Receive(delivery.Payload, $"with QoS {delivery.Qos} as {device.Name} at {connection.Server}", delivery.IsDuplicate);

@@ -111,6 +111,27 @@ public sealed class LedgerTests : IDisposable
         Assert.Equal(symptom, Symptoms.SingleOrDefault());
     }
 
+    [Theory]
+    [InlineData(false, true, null)]
+    [InlineData(true, true, "queue: out of order")]
+    [InlineData(false, false, "queue: out of order")]
+    public void Order_DoesNotBindALateCopyWhoseOriginalWasNotOwed(bool isOwed, bool hasLateCopy, string? symptom)
+    {
+        var queue = Open(Promise.OnceInOrder);
+        var first = Publish(isOwed ? queue : Open(Promise.Once));
+        var second = Publish(queue);
+        queue.AllowRepeat(first);
+        if (hasLateCopy)
+        {
+            queue.AllowLateCopy(first);
+        }
+
+        queue.Receive(second.Payload, "");
+        queue.Receive(first.Payload, "");
+
+        Assert.Equal(symptom, Symptoms.SingleOrDefault());
+    }
+
     [Fact]
     public void ArrivalsThatDoNotBelongHere_AreFound()
     {
