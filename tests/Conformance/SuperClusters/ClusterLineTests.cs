@@ -116,6 +116,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
         const string Kept = "$JS.API.INFO $KV.b.k $OBJ.b.C.x";
         var server = await StartAsync(East, new GatewayOptions { JetStream = new() { IsEnabled = true } });
         var (outbound, inbound) = (await _west.AcceptAsync("RS+ $G >\r\nRS+ $G $JS.API.> q 1\r\n"), await _west.DialAsync(PortOf(server)));
+        await ReachAsync(server, "west");
         using var client = await ClientAsync(server);
         var way = $"_GR_.{NameHash.Of("east")[..6]}.server.";
 
@@ -203,6 +204,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
     {
         var server = await StartAsync(East);
         var (outbound, inbound) = (await _west.AcceptAsync("RS+ $G ask\r\n"), await _west.DialAsync(PortOf(server)));
+        await ReachAsync(server, "west");
         using var client = await ClientAsync(server);
 
         await client.RoundTripAsync("SUB re.* 1\r\nPUB ask re.1 0\r\n\r\n");
@@ -364,6 +366,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
         Assert.DoesNotContain(_log.Errors, static error => error.Contains("failed", StringComparison.OrdinalIgnoreCase));
         await Eventually.HoldsAsync(() => Task.FromResult(MeshOf(server).Clusters is [{ InboundCount: 0, IsInReach: false }]));
         var outbound = await AcceptFreshAsync("RS+ $G last\r\n");
+        await ReachAsync(server, "west");
         await client.RoundTripAsync("PUB last 0\r\n\r\n");
         Assert.Equal("RMSG $G last 0\r\n\r\n", await outbound.RoundTripAsync());
 
@@ -391,6 +394,7 @@ public sealed class ClusterLineTests : IAsyncLifetime
 
     private static SuperClusterMesh MeshOf(GatewayServer server) => server.Services.GetRequiredService<SuperClusterMesh>();
 
+    /// <summary>A server takes a line into use on another thread than the one that answers on it, so a round trip does not prove that.</summary>
     private static Task ReachAsync(GatewayServer server, string cluster) =>
         Eventually.HoldsAsync(() => Task.FromResult(MeshOf(server).Find(cluster) is not null));
 
