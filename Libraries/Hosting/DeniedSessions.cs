@@ -40,7 +40,7 @@ internal sealed partial class DeniedSessions(
 
     private async Task CloseAsync(GatewaySettings now)
     {
-        if (now.Options.Users.All(static user => user.Permissions.Publish.AreUnrestricted))
+        if (now.Options.Users.All(static user => user.Permissions.ToPublishGrant() is null))
         {
             return;
         }

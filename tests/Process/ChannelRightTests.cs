@@ -1,6 +1,8 @@
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
+using Bayou.TestKit.Stan.Wire;
+using Google.Protobuf;
 using Xunit;
 
 namespace Bayou.ProcessTests;
@@ -95,6 +97,25 @@ public sealed class ChannelRightTests
     }
 
     [Fact]
+    public async Task Session_ends_when_its_user_may_only_answer_from_now_on()
+    {
+        using var directory = new TemporaryDirectory();
+        var file = directory.File("rights.conf");
+        await ConfigureAsync("");
+        await using var server = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.File("data"), Flags = ["-c", file] });
+        await using var connection = await NatsConnection.ConnectAsync(server.Port, user: "shop");
+        await (await StanClient.ConnectAsync(connection)).SubscribeAsync("orders");
+
+        await ConfigureAsync(", permissions { allow_responses: true }");
+        server.Reload();
+
+        await server.WaitForLogAsync("user shop may no longer subscribe to orders");
+
+        Task ConfigureAsync(string rules) => File.WriteAllTextAsync(
+            file, $$"""authorization { users: [ { user: shop, password: shop{{rules}} } ] }""", TestContext.Current.CancellationToken);
+    }
+
+    [Fact]
     public async Task Beside_an_auth_callout_subscriptions_stay_and_get_nothing_more_of_a_denied_channel()
     {
         using var directory = new TemporaryDirectory();
@@ -105,8 +126,11 @@ public sealed class ChannelRightTests
         await using var connection = await NatsConnection.ConnectAsync(server.Port, user: "shop");
         var client = await StanClient.ConnectAsync(connection);
         var (named, all) = (await client.SubscribeAsync("salary.eu"), await client.SubscribeAsync(">"));
+        var queued = connection.Subscribe("_INBOX.queued", queue: "workers");
+        var request = new SubscriptionRequest { ClientId = client.Id, Subject = "salary.eu", Inbox = "_INBOX.queued", MaxInFlight = 9, AckWaitInSecs = 900 };
+        await connection.RequestAsync(client.Subjects.SubRequests, request.ToByteArray());
         await client.PublishAsync("salary.eu", "before");
-        await Task.WhenAll(named.TakeAndAckAsync(1), all.TakeAndAckAsync(1));
+        await Task.WhenAll(named.TakeAndAckAsync(1), all.TakeAndAckAsync(1), queued.NextAsync());
 
         await ReloadAsync("test-cluster.salary.>");
         await client.PublishAsync("salary.eu", "denied");
@@ -114,6 +138,7 @@ public sealed class ChannelRightTests
 
         Assert.Equal("news", (await all.TakeAndAckAsync(1))[0].Subject);
         Assert.Null(await named.NextOrNullAsync(Timeouts.Silence));
+        Assert.Null(await queued.NextOrNullAsync(Timeouts.Silence));
 
         await ReloadAsync("test-cluster");
         await client.PublishAsync("news", "closed");

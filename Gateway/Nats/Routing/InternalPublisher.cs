@@ -51,17 +51,21 @@ public sealed class InternalPublisher
     public bool IsDeniedToListeners(ReadOnlySpan<byte> inbox, ReadOnlySpan<byte> subject, ReadOnlySpan<byte> below)
     {
         var (match, hasListener) = (_dispatcher.Match(inbox), false);
-        var hasExact = match.HasSubscriber(queueGroup: default);
-        foreach (var subscription in match.Plain)
+        var groups = match.QueueGroups;
+        var hasExact = match.HasSubscriber(queueGroup: default) || Array.Exists(groups, static group => group.HasSubscriber);
+        for (var place = 0; place <= groups.Length; place++)
         {
-            if (!hasExact || inbox.SequenceEqual(subscription.Subject))
+            foreach (var subscription in place < groups.Length ? groups[place].Members : match.Plain)
             {
-                if (subscription.Connection.Permissions?.AllowRequest(subject, below) != false)
+                if (!hasExact || inbox.SequenceEqual(subscription.Subject))
                 {
-                    return false;
-                }
+                    if (subscription.Connection.Permissions?.AllowRequest(subject, below) != false)
+                    {
+                        return false;
+                    }
 
-                hasListener = true;
+                    hasListener = true;
+                }
             }
         }
 
