@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Routing;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Administration;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
@@ -15,6 +16,9 @@ namespace Bayou.Gateway.JetStream.Protocol;
 internal sealed record WriteRights(bool IsOfOtherAccount, string[] Allowed, string[] Denied)
 {
     private static readonly WriteRights OfOtherAccount = new(IsOfOtherAccount: true, [">"], []);
+
+    /// <summary>Whether the sender has the rules of a client that an auth callout has admitted to its own account.</summary>
+    public bool IsKeptFromCallout => Denied.Contains(CalloutOptions.Answers);
 
     /// <summary>The rights of a request's sender in an account; null if it may publish to every subject there.</summary>
     public static WriteRights? Of(in PublishedMessage request, string account)

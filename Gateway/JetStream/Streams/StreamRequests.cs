@@ -176,11 +176,16 @@ internal sealed partial class StreamRequests(
         return (config, error ?? (ChannelMetadataKeys.Check(config) is { } reason ? ApiErrors.StreamInvalidConfig(reason) : null));
     }
 
-    /// <summary>Refuses a request to create or update a stream that would send where the request's sender may not publish.</summary>
+    /// <summary>Refuses a request to create or update a stream that would send where its sender may not publish, or store an auth callout.</summary>
     public async Task<ApiError?> CheckTargetsAsync(ApiSubject request, byte[] body, WriteRights? rights)
     {
-        var config = rights is null ? null : StreamRules.WithDefaults(ApiJson.Read<StreamConfig>(body), Limits);
-        if (config is null or { Republish: null, Origins.Count: 0 })
+        if (rights is null)
+        {
+            return null;
+        }
+
+        var config = StreamRules.WithDefaults(ApiJson.Read<StreamConfig>(body), Limits);
+        if (config is { Republish: null, Origins.Count: 0 } && !rights.IsKeptFromCallout)
         {
             return null;
         }

@@ -1,5 +1,6 @@
 using Bayou.Gateway.JetStream.Protocol;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces;
 using Bayou.Grains.Shared.Transforms;
 using Bayou.Records;
@@ -55,10 +56,19 @@ internal static class TargetChecks
             return null;
         }
 
+        if (rights.IsKeptFromCallout && CapturesCallout(config) && !CapturesCallout(current))
+        {
+            return "subjects overlap those of the auth callout, which this user may not read";
+        }
+
         var known = (current is null ? [] : TargetsOf(current)).Select(static target => (target.Kind, target.Pattern)).ToHashSet();
         return TargetsOf(config).Where(target => known.Add((target.Kind, target.Pattern)))
             .Select(target => Check(streams, rights, target, config.Name)).FirstOrDefault(static reason => reason is not null);
     }
+
+    /// <summary>Whether a stream would store the requests of an auth callout, which hold passwords, or its answers.</summary>
+    private static bool CapturesCallout(StreamConfig? config) =>
+        config is not null && SubjectNames.Overlap(config.Subjects, [CalloutOptions.Subject, CalloutOptions.Answers]);
 
     /// <summary>An account may be given the requests about consumers just to read. One that creates streams here manages them, and may chain them.</summary>
     private static WriteRights OfReader(WriteRights rights) => rights.IsOfOtherAccount ? rights with { Allowed = [] } : rights;
@@ -83,6 +93,12 @@ internal static class TargetChecks
     /// <summary>Checks a target as it is named, and for the buckets that it reaches under the name of their domain.</summary>
     private static string? Check(StreamRequests streams, WriteRights rights, Target target, string? ownStream = null)
     {
+        // The service would take a stored message for the server's request, and the user could read the answer in place of the ack.
+        if (target is { IsNew: true, Pattern: CalloutOptions.Subject } && !rights.MayPublishTo(target.Pattern))
+        {
+            return $"{target.Kind} '{target.Pattern}' is that of an auth callout, to which this user may not publish";
+        }
+
         var aliased = streams.Domain is { } domain && DomainSubjects.PrefixOf(domain) is var alias
             ? DomainSubjects.Buckets.Select(bucket => Wildcards.Intersect(target.Pattern, alias + bucket)?[alias.Length..]).OfType<string>()
             : [];

@@ -11,21 +11,15 @@ namespace Bayou.Gateway.Logins;
 /// <param name="Client">The client's CONNECT options.</param>
 internal sealed record CalloutQuestion(string Account, string Issuer, string? EncryptionKey, ConnectOptions Client)
 {
-    /// <summary>Subject on which services are asked.</summary>
-    public const string Subject = "$SYS.REQ.USER.AUTH";
-
-    /// <summary>How the subjects of answers begin.</summary>
-    public const string Inboxes = "$SYS._INBOX.";
-
     /// <summary>Denies the callout subject to clients in the service's account, since the service would take their requests for the server's.</summary>
     public static UserPermissions Restrict(UserPermissions permissions) =>
-        permissions with { Publish = permissions.Publish with { Deny = [.. permissions.Publish.Deny, Subject] } };
+        permissions with { Publish = permissions.Publish with { Deny = [.. permissions.Publish.Deny, CalloutOptions.Subject] } };
 
     /// <summary>Keeps a client that a service has admitted to its own account from the questions about others, with their passwords, and the answers.</summary>
     public static UserPermissions Exclude(UserPermissions permissions) => permissions with
     {
-        Publish = permissions.Publish with { Deny = [.. permissions.Publish.Deny, Subject, Inboxes + ">"] },
-        Subscribe = permissions.Subscribe with { Deny = [.. permissions.Subscribe.Deny, Subject, Inboxes + ">"] },
+        Publish = permissions.Publish with { Deny = [.. permissions.Publish.Deny, CalloutOptions.Subject, CalloutOptions.Answers] },
+        Subscribe = permissions.Subscribe with { Deny = [.. permissions.Subscribe.Deny, CalloutOptions.Subject, CalloutOptions.Answers] },
     };
 }
 

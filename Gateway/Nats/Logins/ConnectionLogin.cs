@@ -191,7 +191,7 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
             return new(ProtocolError.Undecided, AskAsync(question), IsAsking: true);
         }
 
-        if (question is not null && TryStartCheck(attempt = Find(authenticator, _offered!), out check))
+        if (question is not null && TryStartCheck(attempt = Find(authenticator, _offered!, claimed: attempt), out check))
         {
             return new(ProtocolError.Undecided, check);
         }
@@ -235,19 +235,29 @@ internal sealed partial class ConnectionLogin(ILoginConnection connection, Login
         ? users.Find(connect, connection.Transport.Nonce, connection.RemoteEndPoint?.Address, services.Time.GetUtcNow().ToUnixTimeSeconds())
         : authenticator.Find(connect, connection.Transport.Nonce);
 
-    private LoginAttempt Find(Authenticator authenticator, CalloutAnswer answer)
+    /// <summary>
+    /// Checks the callout's answer. With an operator the service is asked only about a client with a valid JWT, so the answer holds no longer than that JWT.
+    /// </summary>
+    private LoginAttempt Find(Authenticator authenticator, CalloutAnswer answer, LoginAttempt? claimed)
     {
         var attempt = authenticator.Find(answer, connection.RemoteEndPoint?.Address, services.Time.GetUtcNow().ToUnixTimeSeconds());
-        return attempt is RefusedAttempt refused ? refused with { Reason = $"Auth callout in account {answer.Question.Account}: {refused.Reason}" } : attempt;
+        return (attempt, authenticator.OperatorUsers is null ? null : claimed) switch
+        {
+            (RefusedAttempt refused, _) => refused with { Reason = $"Auth callout in account {answer.Question.Account}: {refused.Reason}" },
+            (_, RefusedAttempt refused) => refused with { Account = attempt.Account },
+            (_, { End: { } end }) when attempt.End is null || end.Time < attempt.End.Time => attempt with { End = end },
+            _ => attempt,
+        };
     }
 
     /// <summary>Checks the callout's answer again, and the user that the client had claimed to be before the callout renamed it.</summary>
     private LoginAttempt FindAgain(Authenticator authenticator, CalloutAnswer answer)
     {
-        var claimed = authenticator.Identify(answer.Question.Client, connection.Transport.Certificate);
-        return RefuseWithoutProxy(authenticator, claimed, Find(authenticator, claimed)) is { } refused
+        var connect = authenticator.Identify(answer.Question.Client, connection.Transport.Certificate);
+        var claimed = Find(authenticator, connect);
+        return RefuseWithoutProxy(authenticator, connect, claimed) is { } refused
             ? refused with { Account = connection.AccountName }
-            : Find(authenticator, answer);
+            : Find(authenticator, answer, claimed);
     }
 
     /// <summary>Refuses a user that lacks the proxy that it needs, for which an auth callout cannot stand in. Null for any other.</summary>

@@ -5,6 +5,15 @@ namespace Bayou.Gateway.Settings;
 /// </summary>
 public sealed record CalloutOptions
 {
+    /// <summary>Subject on which services are asked.</summary>
+    public const string Subject = "$SYS.REQ.USER.AUTH";
+
+    /// <summary>How the subjects of answers begin.</summary>
+    public const string Inboxes = "$SYS._INBOX.";
+
+    /// <summary>Covers the subjects of all answers.</summary>
+    public const string Answers = Inboxes + ">";
+
     /// <summary>Public key of the account that signs the users.</summary>
     public string Issuer { get; init; } = "";
 

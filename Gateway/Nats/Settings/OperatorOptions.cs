@@ -53,7 +53,7 @@ public sealed record OperatorOptions
     /// <summary>Account JWTs in addition to those in the directory (<c>resolver_preload</c>). If an account has two JWTs, the newer one wins.</summary>
     public IReadOnlyList<string> Accounts { get; init; } = [];
 
-    /// <summary>Accounts that clients may be in, beside the system account; empty for all (<c>resolver_pinned_accounts</c>).</summary>
+    /// <summary>Accounts whose users may log in, beside the system account; empty for all (<c>resolver_pinned_accounts</c>).</summary>
     public IReadOnlyList<string> PinnedAccounts { get; init; } = [];
 
     /// <summary>JWT of the bearer user that clients without a JWT become (<c>default_sentinel</c>); null to refuse such clients.</summary>

@@ -91,6 +91,38 @@ public sealed class AimedTargetTests(AimedTargetTests.Servers servers) : IClassF
         Assert.Contains(Refusal, await AimAsync(guest, way, $"$JS.hub.API.$KV.{_kept}.a"), StringComparison.Ordinal);
     }
 
+    /// <summary>The service would take a stored message for the server's request, and send its answer to the subject of the ack.</summary>
+    [Theory]
+    [InlineData("push")]
+    [InlineData("changed push")]
+    [InlineData("push by command")]
+    [InlineData("republish")]
+    public async Task Client_of_an_auth_callout_aims_nothing_at_the_service(string way)
+    {
+        var admitted = await PrepareAsync("admitted", $"kept.{_kept}");
+
+        Assert.Contains(Refusal, await AimAsync(admitted, way, "$SYS.REQ.USER.AUTH"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("STREAM.CREATE", "$SYS.REQ.USER.AUTH")]
+    [InlineData("STREAM.CREATE", "*.REQ.*.AUTH")]
+    [InlineData("STREAM.UPDATE", "$SYS._INBOX.>")]
+    [InlineData("STREAM.RESTORE", "$SYS.REQ.USER.*")]
+    public async Task Client_of_an_auth_callout_stores_neither_its_requests_nor_its_answers(string request, string subject)
+    {
+        var (admitted, name) = (await PrepareAsync("admitted", $"kept.{_kept}"), request == "STREAM.UPDATE" ? _own : _own + "2");
+        Task<string> PutAsync(string subjects)
+        {
+            var config = $$"""{"name":"{{name}}","subjects":[{{subjects}}],"no_ack":true}""";
+            return AskAsync(admitted, $"{request}.{name}", request == "STREAM.RESTORE" ? $$"""{"config":{{config}},"state":{} }""" : config);
+        }
+
+        Assert.Contains("auth callout", await PutAsync($"\"{subject}\""), StringComparison.Ordinal);
+        Assert.Contains("\"error\"", await PutAsync("null"), StringComparison.Ordinal);
+        AssertTaken(await PutAsync($"\"$SYS.{name}\""));
+    }
+
     [Fact]
     public async Task Consumer_brings_no_message_under_a_subject_that_the_user_may_not_publish_to()
     {
@@ -222,7 +254,7 @@ public sealed class AimedTargetTests(AimedTargetTests.Servers servers) : IClassF
         });
     }
 
-    /// <summary>A hub, and a leaf that logs in as <c>guest</c>.</summary>
+    /// <summary>A hub, and a leaf that logs in as <c>guest</c>. <c>admitted</c> has the rules that an auth callout imposes on its clients.</summary>
     public sealed class Servers : Sites
     {
         public Servers() => (Hub, Leaf) = (Add('B', "hub"), Add('B', "leaf"));
@@ -243,6 +275,7 @@ public sealed class AimedTargetTests(AimedTargetTests.Servers servers) : IClassF
                     users: [
                       { user: ann, password: ann }
                       { user: guest, password: guest, permissions { publish { deny: [ "kept.>", "$KV.>", "_INBOX.*.a.>", "_INBOX.*.a" ] } } }
+                      { user: admitted, password: admitted, permissions { publish { deny: [ "$SYS.REQ.USER.AUTH", "$SYS._INBOX.>" ] } } }
                     ]
                   }
                   OTHER {

@@ -110,8 +110,9 @@ internal sealed class Issuer
         var jwt = LatestOf(company);
         if (company == Gate)
         {
-            jwt = jwt with { OpenToGuests = [.. Companies.Where(_ => _random.Chance(0.7))] };
-            return (jwt, $"admits guests to [{string.Join(' ', jwt.OpenToGuests)}]");
+            var revoked = _random.Chance(0.3) ? new(Revocations.None.Until.Add(Sentinel.Key.Public, Sentinel.IssuedAt)) : Revocations.None;
+            jwt = jwt with { OpenToGuests = [.. Companies.Where(_ => _random.Chance(0.7))], Revoked = revoked };
+            return (jwt, $"admits guests to [{string.Join(' ', jwt.OpenToGuests)}]{(revoked.Until.IsEmpty ? "" : $", and revokes {Sentinel}")}");
         }
 
         // An account that stayed expired would hide all its other changes.

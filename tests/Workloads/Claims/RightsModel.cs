@@ -2,7 +2,7 @@ namespace Bayou.Workloads.Claims;
 
 /// <summary>
 /// Derives all rights from the claims that hold now, with no regard to how they came to hold or to when a client has connected. The rules are those of
-/// nats-server 2.15.
+/// nats-server 2.15, except that a guest is also closed when the JWT that it has brought is revoked.
 /// </summary>
 /// <param name="Held">The JWT that holds for each account.</param>
 /// <param name="Pinned">The accounts that are open to their users; empty for all.</param>
@@ -29,8 +29,9 @@ internal sealed record RightsModel(IReadOnlyList<AccountJwt> Held, IReadOnlyList
             return null;
         }
 
+        // The account of the callout revokes only the user as which all guests come.
         var isLetIn = user.IsGuest
-            ? Held.Any(gate => gate.OpenToGuests.Contains(user.Company))
+            ? Held.Any(gate => gate.OpenToGuests.Contains(user.Company) && gate.Revoked.Until.IsEmpty)
             : (Pinned.Count == 0 || Pinned.Contains(user.Company)) && !(user.IsBearer && account.RefusesBearers);
         return !isLetIn ? null : (signer.Scope ?? user.Grants) is { AreEmpty: false } own ? own : account.Defaults;
     }

@@ -24,7 +24,7 @@ internal sealed class CalloutClient(
     /// <summary>How often to check, while waiting for the answer, whether the client has closed or timed out.</summary>
     private static readonly TimeSpan WaitInterval = TimeSpan.FromSeconds(1);
 
-    private readonly string _inbox = $"{CalloutQuestion.Inboxes}{ServerIdentity.NewName()}.";
+    private readonly string _inbox = $"{CalloutOptions.Inboxes}{ServerIdentity.NewName()}.";
     private readonly AwaitedReplies<string, byte[]> _awaited = new();
     private readonly ConditionalWeakTable<Account, Lazy<InternalPublishers>> _accounts = [];
 
@@ -43,7 +43,7 @@ internal sealed class CalloutClient(
                 var left = settings.Options.AuthTimeout - time.GetElapsedTime(begun);
                 if (left <= TimeSpan.Zero || client.IsClosed)
                 {
-                    return new CalloutAnswer(question, User: null, isHeard ? "there was no answer in time" : $"nobody listens on {CalloutQuestion.Subject}");
+                    return new CalloutAnswer(question, User: null, isHeard ? "there was no answer in time" : $"nobody listens on {CalloutOptions.Subject}");
                 }
 
                 isHeard = isHeard || Send(question, replyTo, request);
@@ -74,7 +74,7 @@ internal sealed class CalloutClient(
         var publisher = replies.Rent();
         var outcome = publisher.Publish(new PublishedMessage
         {
-            Subject = Encoding.ASCII.GetBytes(CalloutQuestion.Subject),
+            Subject = Encoding.ASCII.GetBytes(CalloutOptions.Subject),
             ReplyTo = Encoding.ASCII.GetBytes(replyTo),
             Headers = messages.HeadersOf(question),
             Payload = request,

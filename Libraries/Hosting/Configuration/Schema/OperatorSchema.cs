@@ -101,7 +101,8 @@ internal static partial class OperatorSchema
             Name = "resolver_pinned_accounts", Type = OptionType.Any,
             Apply = (o, entry, reader) => Set(o, operators => operators with { PinnedAccounts = reader.ReadStrings(entry, mayBeEmpty: true) }),
         }
-            .Means("Accounts that clients may be in, beside the system account: one, or a list. Default: all.").Reloads("Gateway.Operator.PinnedAccounts"),
+            .Means("Accounts whose users may log in, beside the system account: one, or a list. An auth callout may admit to others. Default: all.")
+            .Reloads("Gateway.Operator.PinnedAccounts"),
     ];
 
     private static ServerOptions Set(ServerOptions options, Func<OperatorOptions, OperatorOptions> set) =>

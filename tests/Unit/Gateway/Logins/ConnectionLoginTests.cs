@@ -186,6 +186,8 @@ public sealed class ConnectionLoginTests : IDisposable
     [InlineData("deleted", true)]
     [InlineData("no service", true)]
     [InlineData("not for the tenant", true)]
+    [InlineData("client revoked", true)]
+    [InlineData("another revoked", false)]
     public void UpdateOfTheAccountOfAnAuthCallout_TakesEffectAtOnce_NotWithTheNextOneOfTheClientsAccount(string update, bool isClosed)
     {
         using var signer = new TestOperator();
@@ -206,12 +208,39 @@ public sealed class ConnectionLoginTests : IDisposable
             "other description" => [signer.SignAccount(new { authorization, description = "new" })],
             "deleted" => [],
             "no service" => [signer.SignAccount()],
+            "client revoked" => [signer.SignAccount(new { authorization, revocations = new Dictionary<string, int> { [user.Public] = 9 } })],
+            "another revoked" => [signer.SignAccount(new { authorization, revocations = new Dictionary<string, int> { [auth.Public] = 9 } })],
             _ => [signer.SignAccount(new { authorization = new { authorization.auth_users } })],
         };
         Reload(WithAccounts(signer, [.. updated, ofTenant]));
         Assert.Equal(isClosed, _device.IsClosed);
         Reload(WithAccounts(signer, [.. updated, signer.SignAccount(new { description = "new" }, tenant)]));
         Assert.Equal(isClosed, _device.IsClosed);
+    }
+
+    [Theory]
+    [InlineData(20, 0)]
+    [InlineData(20, 30)]
+    [InlineData(30, 20)]
+    public void ClientOfAnAuthCallout_IsDismissed_WhenItsOwnJwtOrThatOfTheAnswerExpires(long ownEnd, long answeredEnd)
+    {
+        using var signer = new TestOperator();
+        using var user = new TestUserKey();
+        using var auth = new TestUserKey();
+        var time = new FakeTimeProvider(DateTimeOffset.FromUnixTimeSeconds(9));
+        var account = signer.SignAccount(new { authorization = new { auth_users = new[] { auth.Public } } });
+        var settings = new ReloadableSettings(WithAccounts(signer, account), time);
+        using var login = new ConnectionLogin(_device, new LoginServices(
+            settings, new AccountTable(new SubjectRouter(), time), _passwords, _service, new RefusalCounts(), time, NullLogger.Instance));
+        _service.Expires = answeredEnd;
+        var connect = new ConnectOptions { Jwt = signer.SignUser(user, new { bearer_token = true }, expires: ownEnd) };
+        Assert.True(login.Judge(connect).IsAsking);
+        Assert.Equal(ProtocolError.None, login.Judge(connect).Error);
+
+        time.Advance(TimeSpan.FromSeconds(10));
+        Assert.False(_device.IsClosed);
+        time.Advance(TimeSpan.FromSeconds(2));
+        Assert.Equal(ProtocolError.UserAuthenticationExpired, _device.Notice);
     }
 
     [Fact]
@@ -278,11 +307,13 @@ public sealed class ConnectionLoginTests : IDisposable
 
         public string? Issuer { get; set; }
 
-        public Task<CalloutAnswer> AskAsync(CalloutQuestion question, ILoginConnection client) => Task.FromResult(
-            new CalloutAnswer(question, new Jwt<UserClaims> { Issuer = Issuer ?? question.Issuer, Audience = AccountNames.Global, Name = Name })
-            {
-                Signer = question.Issuer,
-            });
+        public long Expires { get; set; }
+
+        public Task<CalloutAnswer> AskAsync(CalloutQuestion question, ILoginConnection client)
+        {
+            var user = new Jwt<UserClaims> { Issuer = Issuer ?? question.Issuer, Audience = AccountNames.Global, Name = Name, Expires = Expires };
+            return Task.FromResult(new CalloutAnswer(question, user) { Signer = question.Issuer });
+        }
     }
 
     private sealed class Device : ILoginConnection

@@ -188,7 +188,7 @@ public sealed class CalloutClientTests : IDisposable
         public Service(CalloutClientTests test, Func<Jwt<CalloutRequestClaims>, string?> answer, KeyPair? key)
         {
             (_router, _answer, _key) = (test._accounts.GetOrAdd("AUTH").Router, answer, key);
-            _subscription = _router.Subscribe(Encoding.ASCII.GetBytes(CalloutQuestion.Subject), this);
+            _subscription = _router.Subscribe(Encoding.ASCII.GetBytes(CalloutOptions.Subject), this);
         }
 
         public void OnMessage(in PublishedMessage message)
