@@ -65,6 +65,9 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     /// </summary>
     private const string EndOwnSession = EndSession + " AND application_name LIKE 'bayou writer%'";
 
+    /// <summary>The start refuses a database whose commits do not wait for the disk, but its administrator can change that at any time.</summary>
+    private const string BeDurable = "SELECT set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)";
+
     private const string BeWriter = "SET application_name = 'bayou writer'";
 
     /// <summary>Connects. From then on no earlier connection of any server can commit, so the last committed transaction is known.</summary>
@@ -131,7 +134,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     /// <summary>Writes everything in one transaction, which is durable on return.</summary>
     public void Commit(StoreBatch batch)
     {
-        var changes = batch.Changes.Select(static change => change.ToStatement());
+        var changes = batch.Changes.Select(static change => change.ToStatement()).Append(new Statement(BeDurable));
         if (batch.Messages.Count + batch.Entries.Count <= FewRows)
         {
             // Statements sent together form one transaction, and need only one round trip.

@@ -16,5 +16,6 @@ internal static class StoreTables
         """;
 
     /// <summary>Counts as a database that is away, so it is waited for.</summary>
-    public static NpgsqlException Incomplete() => new("The tables of the store are missing or incomplete, as while a dump is being restored");
+    public static NpgsqlException Incomplete() => new(
+        "The tables of the store are missing or incomplete, as while a dump is being restored. If the schema is another program's, change search_path");
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.RegularExpressions;
 using Bayou.Import;
 using Npgsql;
@@ -41,7 +40,7 @@ internal static partial class SqlSource
 
     /// <summary>
     /// Converts <c>host=db user=stan dbname=stan</c> or <c>postgres://stan@db/stan</c> to a connection string of Npgsql. A connection string that is Npgsql's
-    /// already keeps its meaning.
+    /// already only gets the mode of PGSSLMODE, unless it has one.
     /// </summary>
     /// <param name="source">The address as it was given to the server.</param>
     /// <param name="unlessSaid">The <c>sslmode</c> if neither the source nor the environment (PGSSLMODE) has one; the default is the old driver's.</param>
@@ -52,9 +51,9 @@ internal static partial class SqlSource
         try
         {
             var isUrl = Schemes.Any(scheme => source.StartsWith(scheme, StringComparison.OrdinalIgnoreCase));
-            return (isUrl ? [.. PairsOf(new Uri(source))] : PairsOf(source)) is { } pairs
-                ? FromPairs(pairs, unlessSaid, variables ?? Environment.GetEnvironmentVariable)
-                : source.Contains(';', StringComparison.Ordinal) ? new NpgsqlConnectionStringBuilder(source).ConnectionString
+            variables ??= Environment.GetEnvironmentVariable;
+            return (isUrl ? [.. PairsOfUrl(source)] : PairsOf(source)) is { } pairs ? FromPairs(pairs, unlessSaid, variables)
+                : source.Contains(';', StringComparison.Ordinal) ? WithUsualMode(new(source), variables).ConnectionString
                 : throw new FormatException("It is none of the three.");
         }
         catch (Exception exception) when (exception is ArgumentException or FormatException)
@@ -74,17 +73,19 @@ internal static partial class SqlSource
         return $"database {settings.Database ?? settings.Username} on {settings.Host}";
     }
 
-    private static IEnumerable<(string Key, string Value)> PairsOf(Uri address)
+    /// <summary><see cref="Uri"/> takes neither a user without a host nor an @ in a password, as the old driver does.</summary>
+    private static IEnumerable<(string Key, string Value)> PairsOfUrl(string source)
     {
-        var user = address.UserInfo.Split(':', 2);
+        var parts = Url().Match(source.TrimEnd()) is { Success: true } match ? match.Groups : throw new FormatException("It is no URL.");
+        var user = parts["user"].Value.Split(':', 2);
         IEnumerable<(string Key, string Value)> pairs =
         [
             ("password", user.ElementAtOrDefault(1) ?? string.Empty),
-            ("host", address.Host),
-            ("port", address.Port > 0 ? address.Port.ToString(CultureInfo.InvariantCulture) : string.Empty),
-            ("dbname", address.AbsolutePath.TrimStart('/')),
+            ("host", parts["host"].Value),
+            ("port", parts["port"].Value.TrimStart('0')),
+            ("dbname", parts["database"].Value),
             ("user", user[0]),
-            .. address.Query.TrimStart('?').Split('&', StringSplitOptions.RemoveEmptyEntries)
+            .. parts["query"].Value.Split('&', StringSplitOptions.RemoveEmptyEntries)
                 .Select(pair => pair.Split('=', 2) is [var key, var value] ? (key, value) : throw new FormatException("A setting has no value.")),
         ];
 
@@ -118,11 +119,7 @@ internal static partial class SqlSource
 
     private static string FromPairs(List<(string Key, string Value)> pairs, SslMode unlessSaid, Func<string, string?> variables)
     {
-        var settings = new NpgsqlConnectionStringBuilder { Host = "localhost", SslMode = unlessSaid };
-        if (variables("PGSSLMODE") is { Length: > 0 } mode)
-        {
-            settings.SslMode = ModeOf(mode);
-        }
+        var settings = new NpgsqlConnectionStringBuilder { Host = "localhost", SslMode = FindUsualMode(variables) ?? unlessSaid };
 
         // Only as a whole: releases have ignored these variables, and a stray PGDATABASE must not lead their stores into an empty database.
         if (variables("PGHOST") is { Length: > 0 } && !pairs.Exists(static pair => pair is ("host", [_, ..])))
@@ -150,6 +147,19 @@ internal static partial class SqlSource
         SettleEncryption(settings, variables("PGSSLROOTCERT"));
         return settings.ConnectionString;
     }
+
+    private static NpgsqlConnectionStringBuilder WithUsualMode(NpgsqlConnectionStringBuilder settings, Func<string, string?> variables)
+    {
+        // PostgreSQL does not encrypt connections over Unix sockets.
+        if (!settings.ShouldSerialize(Names["sslmode"]) && settings.Host is not ['/', ..] && FindUsualMode(variables) is { } mode)
+        {
+            settings.SslMode = mode;
+        }
+
+        return settings;
+    }
+
+    private static SslMode? FindUsualMode(Func<string, string?> variables) => variables("PGSSLMODE") is { Length: > 0 } mode ? ModeOf(mode) : null;
 
     private static SslMode ModeOf(string value) =>
         Enum.TryParse<SslMode>(value.Replace("-", string.Empty, StringComparison.Ordinal), ignoreCase: true, out var mode)
@@ -184,6 +194,11 @@ internal static partial class SqlSource
 
     [GeneratedRegex(@"\G\s*(?<key>\w+)\s*=\s*('(?<quoted>(\\.|[^'\\])*)'|(?<plain>(\\.|[^\s'\\])(\\.|[^\s\\])*)?)(\s+|$)", RegexOptions.ExplicitCapture, 1000)]
     private static partial Regex Setting();
+
+    [GeneratedRegex(
+        @"^\w+://((?<user>[^/?#]*)@)?(?<host>\[[^\]]*\]|[^@/?#:]*)(:(?<port>[0-9]{0,5}))?(/+(?<database>[^?#]*))?(\?(?<query>[^#]*))?(#.*)?$",
+        RegexOptions.ExplicitCapture, 1000)]
+    private static partial Regex Url();
 
     [GeneratedRegex(@"search[_-]path=(?<path>(\\.|[^\s\\])+)", RegexOptions.ExplicitCapture | RegexOptions.IgnoreCase, 1000)]
     private static partial Regex PathOption();

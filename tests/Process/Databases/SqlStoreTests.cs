@@ -56,6 +56,33 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
     }
 
     [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Messages_are_committed_durably_after_the_database_has_turned_that_off()
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, database.ConnectionString));
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(connection);
+        await database.ExecuteAsync("""
+            CREATE TABLE public.Seen (Setting text);
+            GRANT ALL ON public.Seen TO PUBLIC;
+            CREATE FUNCTION public.See() RETURNS trigger LANGUAGE plpgsql
+                AS 'BEGIN INSERT INTO public.Seen VALUES (current_setting(''synchronous_commit'')); RETURN NULL; END';
+            CREATE CONSTRAINT TRIGGER AtCommit AFTER INSERT ON bayou_store.MessageBatch INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION public.See()
+            """);
+
+        // Any other value keeps a commit on the disk, and is the administrator's choice.
+        foreach (var (setting, used) in new[] { ("off", "on"), ("local", "local") })
+        {
+            await database.SetAsync("synchronous_commit", setting);
+            await database.ExecuteAsync("DELETE FROM public.Seen");
+            await client.PublishAsync("orders", "x");
+            Assert.Equal(used, (await database.ExecuteAsync("SELECT DISTINCT Setting FROM public.Seen")).Trim());
+        }
+    }
+
+    [Fact]
     [Trait("Stage", "long")]
     public async Task Server_survives_a_restart_of_the_database_behind_a_pool()
     {

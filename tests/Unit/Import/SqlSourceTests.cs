@@ -44,6 +44,9 @@ public sealed class SqlSourceTests
     [InlineData("user=stan", "far", 5433, "old", SslMode.Allow)]
     [InlineData("postgres:///mine?sslmode=disable", "far", 5433, "mine", SslMode.Disable)]
     [InlineData("host=db", "db", 5432, null, SslMode.Allow)]
+    [InlineData("Host=db;Username=stan", "db", 5432, null, SslMode.Allow)]
+    [InlineData("Host=/run;Username=stan", "/run", 5432, null, SslMode.Prefer)]
+    [InlineData("Host=db;SslMode=Prefer", "db", 5432, null, SslMode.Prefer)]
     public void SourceWithoutAHost_HasItsAddressFromTheEnvironment(string source, string host, int port, string? database, SslMode mode)
     {
         Dictionary<string, string> variables = new() { ["PGHOST"] = "far", ["PGPORT"] = "5433", ["PGDATABASE"] = "old", ["PGSSLMODE"] = "allow" };
@@ -55,11 +58,17 @@ public sealed class SqlSourceTests
     [InlineData("password='a secret;' dbname=old", "a secret;")]
     [InlineData("password=ab;cd dbname=old", "ab;cd")]
     [InlineData("postgres://stan:a%20b%3Bc@db/old", "a b;c")]
+    [InlineData("postgres://stan:p@ss@db/old", "p@ss")]
+    [InlineData("postgres://stan:a+b:c@db/old?application_name=a@b", "a+b:c")]
     public void Password_MayHaveAnyCharacter(string source, string password) =>
         Assert.Equal(password, new NpgsqlConnectionStringBuilder(SqlSource.ToConnectionString(source)).Password);
 
     [Theory]
     [InlineData("postgres://stan@db/old", "db")]
+    [InlineData("postgres://stan@db:/old? ", "db")]
+    [InlineData("postgres://stan@[::1]:5432", "[::1]")]
+    [InlineData("postgres://stan@:5432/old", "localhost")]
+    [InlineData("postgres://stan:pw@/old?host=/cloudsql/p:r:i", "/cloudsql/p:r:i")]
     [InlineData("user=stan dbname=old", "localhost")]
     public void WhatIsNotSaid_IsAsTheOldDriverHadIt(string source, string host)
     {
@@ -127,6 +136,7 @@ public sealed class SqlSourceTests
     [InlineData("password='secret")]
     [InlineData("password='a' b secret=1")]
     [InlineData("host=db word=secret")]
+    [InlineData("postgres://stan:secret/x@db/old")]
     [InlineData("Host=db;Word=secret")]
     public void SourceThatIsNone_IsRefusedWithoutBeingRepeated(string source)
     {
