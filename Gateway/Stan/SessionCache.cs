@@ -102,7 +102,13 @@ internal sealed class SessionCache(IGrainFactory grains, Func<bool> isCurrent, T
         var start = arrived ?? time.GetTimestamp();
         while (true)
         {
-            var found = connId.IsNone ? await FindAsync(client, givenUp) : await FindAsync(connId, givenUp);
+            // The client's grain comes first: it is active while the session is open, so it answers while a database of the sessions is away.
+            var found = await FindAsync(client, givenUp);
+            if (!connId.IsNone && found?.ConnId != connId)
+            {
+                found = await FindAsync(connId, givenUp);
+            }
+
             if (found is not null || time.GetElapsedTime(start) >= Timeout)
             {
                 return found;

@@ -39,6 +39,18 @@ public sealed class SessionCacheTests
         Assert.True(cache.TryFind("conn"u8, [], out _));
     }
 
+    /// <summary>The grain of a connID is idle most of the time, and cannot be activated while the database of the sessions is away.</summary>
+    [Fact]
+    public async Task PublishThatNamesItsClient_NeedsNoGrainOfItsConnId()
+    {
+        var (cache, grain) = NewCache();
+        grain.Answer(Session);
+
+        var found = await cache.WaitForAsync(Client, Session.ConnId, givenUp: TestContext.Current.CancellationToken);
+
+        Assert.Equal(Session.Session, found?.Epoch);
+    }
+
     /// <summary>No grain answers here: a call would keep the test waiting.</summary>
     [Theory]
     [InlineData("")]
