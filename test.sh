@@ -50,7 +50,7 @@ readonly LONG_PARTS=(
 
 WORK=$(mktemp -d)
 readonly WORK
-suite_timeout=1800 # Seconds; what hangs has failed like anything else.
+suite_timeout=1800 # Seconds, or 0 for no limit; what hangs has failed like anything else.
 passed=0 failed=0 skipped=0
 times=()    # What took a second or more, and how long.
 beside=""   # Process that runs the simulation and the worlds beside the other suites.
@@ -70,7 +70,7 @@ trap cleanup EXIT
 limited() {
   (
     trap - INT QUIT TERM
-    exec timeout --kill-after=10 "$suite_timeout" "$@"
+    exec timeout --verbose --kill-after=10 "$suite_timeout" "$@"
   ) &
   wait $!
 }
@@ -346,7 +346,7 @@ run_beside() {
   trap end_jobs EXIT
   trap exit TERM
   renice -n 10 -p "$BASHPID" >/dev/null
-  suite_timeout=2700 # That may be little for as long as those run.
+  suite_timeout=0 # That is a tenth of one for as long as those run, so the limit is in finish_beside.
   keep seeds simulate "$SIMULATION_SEEDS"
   keep Simulation run_program Simulation "$@"
   keep worlds run_worlds --seeds "$WORLD_SEEDS" --surface --shrink
@@ -360,11 +360,14 @@ keep() {
 
 show() { cat "$WORK/$1.kept" && [[ -s "$WORK/$1.status" ]] && return "$(<"$WORK/$1.status")"; }
 
-# Waits for the end of run_beside, and counts its tests.
+# Waits for the end of run_beside, and counts its tests. With the machine to themselves, all simulations take a quarter of an hour.
 finish_beside() {
-  local start=$SECONDS
-  wait "$beside"
-  took "Waiting for the simulations" "$((SECONDS - start))"
+  local suite_timeout=1200
+  if ! check "Waiting for the simulations" limited tail --pid="$beside" -f /dev/null; then
+    kill "$beside"
+    tail -v -n 20 "$WORK"/*.kept
+    return
+  fi
   check "Simulation: $SIMULATION_SEEDS seeds" show seeds
   say Simulation
   show Simulation
