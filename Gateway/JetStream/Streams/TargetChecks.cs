@@ -56,7 +56,7 @@ internal static class TargetChecks
             return null;
         }
 
-        if (rights.IsKeptFromCallout && CapturesCallout(config) && !CapturesCallout(current))
+        if (rights.IsKeptFromCallout && CapturesCallout([.. config.Subjects.Except(current?.Subjects ?? [], StringComparer.Ordinal)]))
         {
             return "subjects overlap those of the auth callout, which this user may not read";
         }
@@ -66,9 +66,8 @@ internal static class TargetChecks
             .Select(target => Check(streams, rights, target, config.Name)).FirstOrDefault(static reason => reason is not null);
     }
 
-    /// <summary>Whether a stream would store the requests of an auth callout, which hold passwords, or its answers.</summary>
-    private static bool CapturesCallout(StreamConfig? config) =>
-        config is not null && SubjectNames.Overlap(config.Subjects, [CalloutOptions.Subject, CalloutOptions.Answers]);
+    /// <summary>Whether a stream with these subjects would store the requests of an auth callout, which hold passwords, or its answers.</summary>
+    private static bool CapturesCallout(string[] subjects) => SubjectNames.Overlap(subjects, [CalloutOptions.Subject, CalloutOptions.Answers]);
 
     /// <summary>An account may be given the requests about consumers just to read. One that creates streams here manages them, and may chain them.</summary>
     private static WriteRights OfReader(WriteRights rights) => rights.IsOfOtherAccount ? rights with { Allowed = [] } : rights;

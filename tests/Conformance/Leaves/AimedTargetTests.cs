@@ -124,6 +124,19 @@ public sealed class AimedTargetTests(AimedTargetTests.Servers servers) : IClassF
     }
 
     [Fact]
+    public async Task Client_of_an_auth_callout_widens_no_stream_from_the_answers_to_the_requests()
+    {
+        var admitted = await PrepareAsync("admitted", "$SYS._INBOX." + _kept, noAck: true);
+        Task<string> AddAsync(string subject) => AskAsync(
+            admitted, "STREAM.UPDATE." + _kept, $$"""{"name":"{{_kept}}","subjects":["$SYS._INBOX.{{_kept}}","{{subject}}"],"no_ack":true}""");
+
+        Assert.Contains("auth callout", await AddAsync("$SYS.REQ.USER.AUTH"), StringComparison.Ordinal);
+        Assert.Contains("auth callout", await AddAsync("$SYS._INBOX.other.>"), StringComparison.Ordinal);
+        AssertTaken(await AddAsync("open." + _kept));
+        await admitted.AskJetStreamAsync("STREAM.DELETE." + _kept);
+    }
+
+    [Fact]
     public async Task Consumer_brings_no_message_under_a_subject_that_the_user_may_not_publish_to()
     {
         var guest = await PrepareAsync("guest", $"kept.{_kept}.>\",\"open.{_kept}");
