@@ -76,7 +76,7 @@ internal readonly record struct RequestSender(string User, IPublishRights? Permi
     /// <summary>The sender of the message that the publisher's read loop is dispatching.</summary>
     public static RequestSender Of(IPublisher publisher) => publisher is Connection { PassedUser: { } user }
         ? new(user.Name, Permissions: null) { IsRestricted = user.IsRestricted }
-        : new(publisher.User ?? "", publisher.Rights);
+        : new(publisher.StreamingLogin.User ?? "", publisher.StreamingLogin.Rights);
 
     /// <summary>The user if the sender <see cref="IsRestricted"/>; else null.</summary>
     public string? RestrictedUser => IsRestricted ? User : null;

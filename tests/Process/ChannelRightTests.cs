@@ -96,6 +96,55 @@ public sealed class ChannelRightTests
             """, TestContext.Current.CancellationToken);
     }
 
+    /// <summary>Each user may log in as a leaf, unless the configuration says otherwise.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Leaf_has_the_channels_and_sessions_of_the_user_that_it_logs_in_as(bool isAtStandby)
+    {
+        using var directory = new TemporaryDirectory();
+        var (file, routes, leaves) = (directory.File("rights.conf"), $"nats://127.0.0.1:{FreePort.Find()}", FreePort.Find());
+        await File.WriteAllTextAsync(file, """
+            authorization {
+              users: [ { user: boss, password: boss }, { user: shop, password: shop, permissions { publish { deny: "_STAN.sub.test-cluster.secret" } } } ]
+            }
+            """, TestContext.Current.CancellationToken);
+        await using var active = await ServerProcess.StartAsync(await LaunchAsync("active", !isAtStandby, "-cluster", routes));
+        await using var standby = isAtStandby
+            ? ServerProcess.Begin(await LaunchAsync("standby", takesLeaves: true, "-cluster", $"nats://127.0.0.1:{FreePort.Find()}", "-routes", routes))
+            : null;
+        await File.WriteAllTextAsync(directory.File("leaf.conf"), $$"""
+            leafnodes { remotes: [ { url: "nats://shop:shop@127.0.0.1:{{leaves}}" } ] }
+            streaming { cluster_id: shop }
+            """, TestContext.Current.CancellationToken);
+        await using var leaf = await ServerProcess.StartAsync(new() { Directory = directory.File("leaf"), Flags = ["-c", directory.File("leaf.conf")] });
+        await using var atHub = await NatsConnection.ConnectAsync(active.Port, user: "boss");
+        await using var atLeaf = await NatsConnection.ConnectAsync(leaf.Port);
+        await Eventually.HoldsAsync(async () => !(await atLeaf.RequestAsync(StanClient.Discover, [])).IsNoResponders);
+        var (boss, guest) = (await StanClient.ConnectAsync(atHub), await StanClient.ConnectAsync(atLeaf));
+
+        var secrets = atLeaf.Subscribe(UniqueName.Inbox());
+        var request = new SubscriptionRequest { ClientId = guest.Id, Subject = "secret", Inbox = secrets.Subject, MaxInFlight = 9, AckWaitInSecs = 30 };
+        atLeaf.Publish(guest.Subjects.SubRequests, request.ToByteArray(), UniqueName.Inbox());
+        var closed = await atLeaf.RequestAsync(guest.Subjects.CloseRequests, new CloseRequest { ClientId = boss.Id }.ToByteArray());
+        var news = await guest.SubscribeAsync("news");
+
+        Assert.NotEmpty(CloseResponse.Parser.ParseFrom(closed.Payload).Error);
+        await boss.PublishAsync("secret", "denied");
+        await boss.PublishAsync("news", "open");
+        await news.TakeAndAckAsync(1);
+        Assert.Null(await secrets.NextOrNullAsync(Timeouts.Silence));
+        await guest.CloseAsync();
+
+        async Task<ServerLaunch> LaunchAsync(string name, bool takesLeaves, params string[] flags)
+        {
+            var own = directory.File(name + ".conf");
+            await File.WriteAllTextAsync(
+                own, "include rights.conf\n" + (takesLeaves ? $"leafnodes {{ listen: 127.0.0.1:{leaves} }}" : ""), TestContext.Current.CancellationToken);
+            return new() { Directory = directory.File("data"), Flags = ["-c", own, "-ft_group", "pair", "-cluster_name", "pair", .. flags] };
+        }
+    }
+
     [Fact]
     public async Task Session_ends_when_its_user_may_only_answer_from_now_on()
     {

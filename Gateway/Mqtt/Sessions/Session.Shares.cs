@@ -4,6 +4,7 @@ using Bayou.Gateway.Mqtt.Packets;
 using Bayou.Gateway.Mqtt.Stores;
 using Bayou.Gateway.Mqtt.Topics;
 using Bayou.Gateway.Protocol;
+using Bayou.Gateway.Settings;
 using Bayou.Grains.Shared.Headers;
 using Bayou.Records;
 
@@ -137,7 +138,7 @@ internal sealed partial class Session
 
         // A second word names the queue groups for which an entry holds.
         IEnumerable<string> ListBarred(IEnumerable<string> deny) => deny
-            .Select(static entry => entry.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
+            .Select(SubjectPermissions.WordsOf)
             .Where(words => words is [_] || (words is [_, var name] && (name == group || Wildcards.Covers(name, group))))
             .SelectMany(words => patterns.Select(pattern => Wildcards.Intersect(words[0], pattern))).OfType<string>();
     }

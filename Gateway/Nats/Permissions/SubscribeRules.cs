@@ -49,9 +49,8 @@ internal sealed class SubscribeRules
         !queueGroup.IsEmpty && _deniedGroups.Find(subject, queueGroup, whole: false) is true;
 
     /// <summary>Splits the entries into words, and groups them by whether they name a queue group.</summary>
-    private static ILookup<bool, string[]> Split(IReadOnlyList<string> entries) => entries
-        .Select(static entry => entry.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries))
-        .ToLookup(static words => words.Length > 1);
+    private static ILookup<bool, string[]> Split(IReadOnlyList<string> entries) =>
+        entries.Select(SubjectPermissions.WordsOf).ToLookup(static words => words.Length > 1);
 
     private static IEnumerable<string> Plain(ILookup<bool, string[]> entries) => entries[false].Select(static words => words[0]);
 

@@ -168,7 +168,7 @@ public abstract class Connection : IPublisher
     /// <inheritdoc/>
     public virtual void RefusePublish(ReadOnlySpan<byte> subject)
     {
-        // Only clients have permissions here, so other connections are never refused.
+        // The protocols between servers have no such notice.
     }
 
     /// <summary>Counts published messages against the rate limits, and returns how long reading must pause.</summary>

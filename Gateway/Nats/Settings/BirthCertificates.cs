@@ -23,7 +23,7 @@ internal static class BirthCertificates
 
     /// <summary>The entries for the certificates of the births that an entry of a permission names, each with the same queue group.</summary>
     public static IEnumerable<string> TranslateEntry(string entry) =>
-        entry.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is not [var pattern, .. var group] ? []
+        SubjectPermissions.WordsOf(entry) is not [var pattern, .. var group] ? []
         : Births.Select(birth => Wildcards.Intersect(pattern, birth)).OfType<string>().Select(static births => Prefix + births)
             .Where(certificates => !Wildcards.Covers(pattern, certificates)).Select(certificates => string.Join(' ', [certificates, .. group]));
 }

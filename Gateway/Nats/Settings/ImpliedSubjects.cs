@@ -17,7 +17,9 @@ internal static class ImpliedSubjects
     public static IReadOnlyList<string> AddToDenied(IReadOnlyList<string> entries) => Join(
         entries,
         entries.SelectMany(LongAckSubjects.TranslatePattern).Concat(entries.SelectMany(BirthCertificates.TranslateEntry))
-            .Concat(entries.Where(static entry => entry is not ['$' or '>', ..]).Select(static entry => ServerStreams.MqttRetainedPrefix + entry)));
+            .Concat(entries.Where(CanBeRetained).Select(static entry => ServerStreams.MqttRetainedPrefix + entry)));
+
+    private static bool CanBeRetained(string entry) => entry is not ['>', ..] && !entry.StartsWith("$MQTT.", StringComparison.Ordinal);
 
     private static string[] Join(IReadOnlyList<string> entries, IEnumerable<string> implied) =>
         [.. entries, .. implied.Except(entries, StringComparer.Ordinal)];

@@ -42,6 +42,16 @@ public sealed record SubjectPermissions
     /// <summary>Whether everything is allowed.</summary>
     public bool AreUnrestricted => Allow.Count == 0 && Deny.Count == 0;
 
+    /// <summary>
+    /// The subject of an entry, and then the queue group if it names one. Any white space parts them, as in nats-server. A subject may consist of unusual
+    /// white space alone, such as a no-break space.
+    /// </summary>
+    public static string[] WordsOf(string entry)
+    {
+        ArgumentNullException.ThrowIfNull(entry);
+        return entry.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries) is [_, ..] words ? words : [entry];
+    }
+
     internal bool AreSameAs(SubjectPermissions other) =>
         Allow.ToHashSet(StringComparer.Ordinal).SetEquals(other.Allow) && Deny.ToHashSet(StringComparer.Ordinal).SetEquals(other.Deny);
 }

@@ -62,6 +62,8 @@ internal sealed class LeafConnection : LeafPeer
 
     public override UserPermissions? Granted => Terms.Received;
 
+    public override (string? User, IPublishRights? Rights) StreamingLogin => Login is { Rights: { } rights } ? (Login.Options.Login, rights) : default;
+
     internal override string? RemoteName => Terms.ServerName;
 
     /// <summary>Sets the user that the other server has logged in as; null for none.</summary>

@@ -43,6 +43,9 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
 
     public UserPermissions Permissions { get; private set; } = new();
 
+    /// <summary>The same permissions as a client of the user has them; null if it is unrestricted.</summary>
+    public IPublishRights? Rights { get; private set; }
+
     /// <summary>The limits of the user; null for none.</summary>
     public AccountLimits? Limits { get; private set; }
 
@@ -105,7 +108,7 @@ internal sealed class LeafLogin : ILoginConnection, IDisposable
         granted = granted with { Publish = ImpliedSubjects.AddTo(granted.Publish), Subscribe = ImpliedSubjects.AddTo(granted.Subscribe) };
         if (!_isGranted)
         {
-            (Permissions, _isGranted) = (granted, true);
+            (Permissions, Rights, _isGranted) = (granted, permissions, true);
         }
         else if (!granted.AreSameAs(Permissions))
         {

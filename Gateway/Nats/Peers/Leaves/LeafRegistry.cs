@@ -203,8 +203,7 @@ internal sealed partial class LeafRegistry
         {
             foreach (var leaf in account)
             {
-                leaf.JudgeAgain();
-                leaf.Subscriptions.RefreshImports();
+                Follow(leaf);
             }
 
             var open = account.Where(static leaf => !leaf.IsClosed).OrderBy(static leaf => leaf.Id.Value);
@@ -294,6 +293,24 @@ internal sealed partial class LeafRegistry
     }
 
     private void TellOfHubs() => Interlocked.Exchange(ref _hubsChanged, new(TaskCreationOptions.RunContinuationsAsynchronously)).SetResult();
+
+    /// <summary>One leaf that cannot take the new settings must not keep them from the others, or end the server.</summary>
+    private void Follow(LeafConnection leaf)
+    {
+        try
+        {
+            leaf.JudgeAgain();
+            leaf.Subscriptions.RefreshImports();
+        }
+        catch (Exception failure)
+        {
+            LogNotFollowed(_logger, failure, leaf);
+            leaf.Fail(ProtocolError.AuthorizationViolation);
+        }
+    }
+
+    [LoggerMessage(1549, LogLevel.Error, "{Leaf} - Applying the reloaded configuration to the leaf failed")]
+    private static partial void LogNotFollowed(ILogger logger, Exception failure, LeafConnection leaf);
 
     [LoggerMessage(1501, LogLevel.Warning, "{Leaf} - Replacing connection from same server")]
     private static partial void LogReplacing(ILogger logger, LeafConnection leaf);

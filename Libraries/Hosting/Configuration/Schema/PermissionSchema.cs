@@ -47,7 +47,7 @@ internal static class PermissionSchema
     private static UserPermissions ReadPublish(UserPermissions permissions, ConfigEntry entry, SchemaReader reader)
     {
         var publish = ReadSide(entry, "publish", reader);
-        foreach (var subject in publish.Allow.Concat(publish.Deny).Where(subject => Words(subject).Length > 1))
+        foreach (var subject in publish.Allow.Concat(publish.Deny).Where(subject => SubjectPermissions.WordsOf(subject).Length > 1))
         {
             reader.Report.AddWarning(entry.Location, $"publish permission \"{subject}\" matches no subject: only subscribe permissions can name a queue group");
         }
@@ -87,9 +87,7 @@ internal static class PermissionSchema
 
     /// <summary>A subject, perhaps with the name of a queue group behind it.</summary>
     private static bool IsSubject(string text) => SubjectRules.IsValid(Encoding.UTF8.GetBytes(text))
-        || (Words(text) is [var subject, _] && SubjectRules.IsValid(Encoding.UTF8.GetBytes(subject)));
-
-    private static string[] Words(string text) => text.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        || (SubjectPermissions.WordsOf(text) is [var subject, _] && SubjectRules.IsValid(Encoding.UTF8.GetBytes(subject)));
 
     private static UserPermissions ReadResponses(UserPermissions permissions, ConfigEntry entry, SchemaReader reader)
     {

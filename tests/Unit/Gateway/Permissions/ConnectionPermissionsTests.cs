@@ -3,6 +3,7 @@ using System.Text;
 using Bayou.Gateway.Permissions;
 using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
+using CsCheck;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -230,12 +231,26 @@ public sealed class ConnectionPermissionsTests
         Assert.Equal((isAllowed, isAllowed), (permissions.AllowPublish(subject), permissions.Grants(subject)));
     }
 
-    [Fact]
-    public void SubjectThatIsDenied_GetsNoRetainedValueByWayOfItsStream()
+    [Theory]
+    [InlineData("secret")]
+    [InlineData("$devices")]
+    public void SubjectThatIsDenied_GetsNoRetainedValueByWayOfItsStream(string first)
     {
-        var permissions = Permissions(new UserPermissions { Publish = new SubjectPermissions { Deny = ["secret.>"] } });
-        Assert.Equal((false, true), (permissions.AllowPublish("$MQTT.rmsgs.secret.x"u8), permissions.AllowPublish("$MQTT.rmsgs.open.x"u8)));
+        var permissions = Permissions(new UserPermissions { Publish = new SubjectPermissions { Deny = [first + ".>"] } });
+        Assert.Equal((false, true), (permissions.AllowPublish(Bytes($"$MQTT.rmsgs.{first}.x")), permissions.AllowPublish("$MQTT.rmsgs.open.x"u8)));
     }
+
+    /// <summary>Some of these are white space for .NET, and characters like any other in a subject.</summary>
+    [Fact]
+    public void DenialOfAnyValidSubject_LeavesOthersOpen() =>
+        Gen.OneOf("a", ".", "$", "/", "\0", "\f", "\v", "\u0085", "\u00a0", "\u2028", "\u3000", "\ufeff").Array[1, 4]
+            .Select(static parts => string.Concat(parts)).Where(static entry => SubjectRules.IsValid(Encoding.UTF8.GetBytes(entry))).ForAll(entry =>
+            {
+                var denied = new SubjectPermissions { Deny = [entry] };
+                var permissions = Permissions(new UserPermissions { Publish = denied, Subscribe = denied });
+                Assert.False(permissions.AllowPublish(Encoding.UTF8.GetBytes(entry)));
+                Assert.True(permissions.AllowPublish("other"u8) && permissions.AllowSubscribe("other"u8, []));
+            });
 
     private ConnectionPermissions Permissions(UserPermissions permissions) => new(new UserRules(permissions), _time);
 }
