@@ -8,6 +8,9 @@ namespace Bayou.Storage.Postgres;
 /// </summary>
 internal interface IStoreDatabase : IDisposable
 {
+    /// <summary>A read of batches ends with the one that reaches so many bytes.</summary>
+    const int ReadBytes = 256 * 1024;
+
     /// <summary>The only connection that writes, for the writer's thread.</summary>
     IStoreConnection Connection { get; }
 

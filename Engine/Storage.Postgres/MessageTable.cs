@@ -5,9 +5,6 @@ namespace Bayou.Storage.Postgres;
 /// <summary>Reads the messages of channels. While the database is unreachable, reads fail at once instead of waiting for it.</summary>
 internal sealed class MessageTable(IStoreDatabase database, Func<bool> isAway, TimeProvider time)
 {
-    /// <summary>Approximate bytes that a reader fetches at a time.</summary>
-    private const int TargetBytes = 256 * 1024;
-
     private const int MaxRows = 256;
 
     /// <summary>A read that takes longer than this counts as hanging.</summary>
@@ -28,7 +25,7 @@ internal sealed class MessageTable(IStoreDatabase database, Func<bool> isAway, T
     /// <exception cref="DatabaseAwayException">The database does not answer.</exception>
     public ulong Read(GroupId group, ulong from, ulong to, List<RecordBatch> batches, ref int averageBytes)
     {
-        var limit = averageBytes == 0 ? 4 : Math.Clamp(TargetBytes / averageBytes, 1, MaxRows);
+        var limit = averageBytes == 0 ? 4 : Math.Clamp(IStoreDatabase.ReadBytes / averageBytes, 1, MaxRows);
         var (bytes, first) = (0L, 0UL);
         foreach (var (data, standsFrom) in Query(() => database.ReadBatches(group, from, to, limit)))
         {

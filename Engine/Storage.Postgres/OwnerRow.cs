@@ -9,7 +9,7 @@ internal sealed record OwnerRow
     public const string Query = """
         SELECT Epoch, Batch, Server, coalesce(Claim::text, '') AS Claim, Owner.tableoid AS OwnTable, Backend = 0 AS IsReleased, pid IS NOT NULL AS IsConnected,
             coalesce(state, '') = 'active' AND wait_event_type IS DISTINCT FROM 'Client' AS IsBusy, History NOT IN ('', DatabaseHistory()) AS HasOtherHistory,
-            current_setting('transaction_read_only')::boolean AS OnlyReads, Silo
+            current_setting('transaction_read_only')::boolean AS OnlyReads, current_setting('fsync')::boolean AS Syncs, Silo
         FROM Owner LEFT JOIN pg_stat_activity ON pid = Backend AND pid <> pg_backend_pid() AND application_name LIKE 'bayou%'
         """;
 
@@ -43,6 +43,9 @@ internal sealed record OwnerRow
     /// <summary>Whether the database takes no writes.</summary>
     public required bool OnlyReads { get; init; }
 
+    /// <summary>Whether the database forces its commits to the disk.</summary>
+    public required bool Syncs { get; init; }
+
     public static OwnerRow Read(NpgsqlDataReader reader) => new()
     {
         Silo = reader.GetGuid(nameof(Silo)),
@@ -56,6 +59,7 @@ internal sealed record OwnerRow
         IsBusy = reader.GetBoolean(nameof(IsBusy)),
         HasOtherHistory = reader.GetBoolean(nameof(HasOtherHistory)),
         OnlyReads = reader.GetBoolean(nameof(OnlyReads)),
+        Syncs = reader.GetBoolean(nameof(Syncs)),
     };
 
     /// <summary>Whether it is of a later epoch than another row, or of a later transaction in the same one.</summary>

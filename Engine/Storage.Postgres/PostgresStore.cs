@@ -128,6 +128,9 @@ public sealed class PostgresStore : ISiloStore
     /// <inheritdoc/>
     public bool IsAway => _writer.IsAway;
 
+    /// <inheritdoc/>
+    public bool MayBeTakenOver => _writer.IsOutOfTouch;
+
     /// <summary>The claim of the owner before this one, which may still run; null if that one has released the store.</summary>
     public Guid? FormerClaim { get; }
 
@@ -185,7 +188,7 @@ public sealed class PostgresStore : ISiloStore
     /// </summary>
     public void GiveWay(Guid claim)
     {
-        if (claim == _claim && _writer.IsOutOfTouch)
+        if (claim == _claim && MayBeTakenOver)
         {
             _writer.Fail(StoreConnection.Lost());
         }

@@ -65,8 +65,14 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
     /// </summary>
     private const string EndOwnSession = EndSession + " AND application_name LIKE 'bayou writer%'";
 
-    /// <summary>The start refuses a database whose commits do not wait for the disk, but its administrator can change that at any time.</summary>
-    private const string BeDurable = "SELECT set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)";
+    /// <summary>Makes one transaction wait for the disk, whatever an administrator has set since the session began.</summary>
+    /// <remarks>A session cannot turn on <c>fsync</c>. SQL has no statement that raises an error, so a division by zero ends the transaction then.</remarks>
+    private const string BeDurable = """
+        SELECT set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true), 1 / current_setting('fsync')::boolean::int
+        """;
+
+    /// <summary>Makes all of a session's transactions wait for the disk. The first one takes this server's claim along, which is before it in the log.</summary>
+    private const string BeginDurably = "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'";
 
     private const string BeWriter = "SET application_name = 'bayou writer'";
 
@@ -85,6 +91,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
             RequireTrue(connection, StoreTables.AreWhole);
             Execute(connection, new Statement(EndOwnSession, epoch));
             Execute(connection, new Statement(BeWriter));
+            Execute(connection, new Statement(BeginDurably));
             using var take = new NpgsqlCommand(Take, connection) { Parameters = { new() { Value = epoch }, new() { Value = claim } } };
             if (take.ExecuteScalar() is not long committed)
             {
@@ -240,6 +247,10 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         {
             // Reported like a broken connection, since attaching again tells a takeover from a restore.
             throw new NpgsqlException("The store was restored or taken over", exception);
+        }
+        catch (PostgresException exception) when (exception.SqlState == PostgresErrorCodes.DivisionByZero)
+        {
+            throw new NpgsqlException(StoreOwner.WithoutSync, exception);
         }
     }
 

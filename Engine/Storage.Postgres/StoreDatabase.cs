@@ -27,8 +27,13 @@ internal sealed class StoreDatabase(NpgsqlDataSource database, long epoch, Guid 
         ORDER BY 1, 2
         """;
 
+    /// <summary>The database knows the length of a large value without reading it.</summary>
     private const string Batches = """
-        SELECT Data, FirstSequence FROM MessageBatch WHERE GroupId = $1 AND LastSequence BETWEEN $2 AND $3 ORDER BY LastSequence LIMIT $4
+        SELECT Data, FirstSequence FROM (
+            SELECT *, sum(octet_length(Data)) OVER (ORDER BY LastSequence ROWS UNBOUNDED PRECEDING) - octet_length(Data) AS EarlierBytes FROM (
+                SELECT Data, FirstSequence, LastSequence FROM MessageBatch
+                WHERE GroupId = $1 AND LastSequence BETWEEN $2 AND $3 ORDER BY LastSequence LIMIT $4) AS Next) AS Counted
+        WHERE EarlierBytes < $5 ORDER BY LastSequence
         """;
 
     private const string Places = """
@@ -62,8 +67,9 @@ internal sealed class StoreDatabase(NpgsqlDataSource database, long epoch, Guid 
         return (ReadAll(groups, ToGroup), ReadAll(entries, ToEntry));
     }
 
-    public List<(byte[] Data, ulong First)> ReadBatches(GroupId group, ulong from, ulong to, int limit) =>
-        Query(Batches, static row => (row.GetFieldValue<byte[]>(0), (ulong)row.GetInt64(1)), (long)group.Value, (long)from, (long)to, limit);
+    public List<(byte[] Data, ulong First)> ReadBatches(GroupId group, ulong from, ulong to, int limit) => Query(
+        Batches, static row => (row.GetFieldValue<byte[]>(0), (ulong)row.GetInt64(1)),
+        (long)group.Value, (long)from, (long)to, limit, IStoreDatabase.ReadBytes);
 
     public List<(ulong First, ulong Last, long StoredAt)> ListBatches(GroupId group, ulong from, ulong to, int limit) =>
         Query(Places, static row => ((ulong)row.GetInt64(0), (ulong)row.GetInt64(1), row.GetInt64(2)), (long)group.Value, (long)from, (long)to, limit);

@@ -6,6 +6,9 @@ namespace Bayou.Storage.Postgres;
 /// <summary>Claims the store for a server.</summary>
 internal static class StoreOwner
 {
+    /// <summary>Why a database that does not sync is refused at the start, and counts as away later.</summary>
+    public const string WithoutSync = "it has fsync = off, and would lose messages that were acknowledged";
+
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
     private const string Create = """
@@ -30,18 +33,14 @@ internal static class StoreOwner
         WHERE NOT IsDeleted
         """;
 
-    /// <summary>Requires settings by which acknowledged messages survive a crash of the database.</summary>
+    /// <summary>Requires the one setting for durable commits that a session cannot make for itself.</summary>
     /// <exception cref="IOException">The database does not guarantee durability.</exception>
     public static async Task RequireDurabilityAsync(NpgsqlConnection connection, CancellationToken cancellation)
     {
-        foreach (var setting in (string[])["synchronous_commit", "fsync"])
+        await using var command = new NpgsqlCommand("SHOW fsync", connection);
+        if (await command.ExecuteScalarAsync(cancellation) is "off")
         {
-            await using var command = new NpgsqlCommand($"SHOW {setting}", connection);
-            if (await command.ExecuteScalarAsync(cancellation) is "off")
-            {
-                throw new IOException(
-                    $"The database has {setting} = off, and would lose messages that were acknowledged. Set it to on, for the user of this store at least.");
-            }
+            throw new IOException($"The database cannot be used: {WithoutSync}. Set it to on.");
         }
     }
 

@@ -79,9 +79,9 @@ public sealed class StoreWatch : IDisposable
             }
 
             var row = OwnerRow.Read(reader);
-            if (row.OnlyReads)
+            if (row.OnlyReads || !row.Syncs)
             {
-                Lose(new IOException("it only reads, as a standby of another database does"));
+                Lose(new IOException(row.OnlyReads ? "it only reads, as a standby of another database does" : StoreOwner.WithoutSync));
                 return false;
             }
 

@@ -47,6 +47,9 @@ public interface ISiloStore : IDisposable
     /// <summary>Whether the store is unreachable for now. Writes become durable once it is back, so callers should queue little.</summary>
     bool IsAway { get; }
 
+    /// <summary>Whether another server may have the store by now, so that what this one knows of it may be outdated.</summary>
+    bool MayBeTakenOver => false;
+
     /// <summary>Counters of what was written.</summary>
     JournalStatistics Statistics { get; }
 

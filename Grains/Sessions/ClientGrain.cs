@@ -195,12 +195,30 @@ public sealed partial class ClientGrain(
             }
 
             _missing.Remove(channel.Value);
-            await SaveAsync(hasChanged: State.Channels.Add(channel.Value));
+            if (!State.Channels.Contains(channel.Value))
+            {
+                await StoreChannelAsync(channel.Value);
+            }
+
             return true;
         }
         finally
         {
             _changing.Release();
+        }
+    }
+
+    /// <summary>The session keeps only channels that are stored, so a further subscription to one of them works while the database is away.</summary>
+    private async Task StoreChannelAsync(string channel)
+    {
+        try
+        {
+            await SaveAsync(hasChanged: State.Channels.Add(channel));
+        }
+        catch
+        {
+            State.Channels.Remove(channel);
+            throw;
         }
     }
 

@@ -6,7 +6,8 @@ namespace Bayou.Grains.Sessions;
 
 /// <summary>Keeps one connID's client id.</summary>
 [GrainType("connid")]
-public sealed class ConnIdGrain([PersistentState("connid", MetadataGrainStorage.SessionProviderName)] IPersistentState<ConnIdState> state) : Grain, IConnIdGrain
+public sealed class ConnIdGrain(
+    [PersistentState("connid", MetadataGrainStorage.SessionProviderName)] IPersistentState<ConnIdState> state, ReplicaHost host) : Grain, IConnIdGrain
 {
     public Task SetAsync(ClientId client)
     {
@@ -21,8 +22,11 @@ public sealed class ConnIdGrain([PersistentState("connid", MetadataGrainStorage.
         DeactivateOnIdle();
     }
 
-    public Task<ClientId?> FindAsync() =>
-        Task.FromResult<ClientId?>(state.State.Client is { Length: > 0 } client ? new ClientId(client) : null);
+    /// <summary>A client gives up when it hears that it is unknown, so a server that may have a successor must not say so: the client may be that one's.</summary>
+    public Task<ClientId?> FindAsync() => Task.FromResult<ClientId?>(
+        state.State.Client is { Length: > 0 } client ? new ClientId(client)
+        : host.Services.Store.MayBeTakenOver ? throw new LeaderMovedException("The store may have been taken over.")
+        : null);
 }
 
 /// <summary>The client id behind a connID.</summary>

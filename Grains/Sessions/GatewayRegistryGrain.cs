@@ -57,8 +57,9 @@ public sealed class GatewayRegistryGrain(ReplicaHost host, SessionDirectory sess
         });
     }
 
+    /// <summary>Answers with what this server has read at its start, so that a gateway can start while the database of the sessions is away.</summary>
     public async Task<Dictionary<string, string>> ListAdoptedInboxesAsync() =>
-        (await sessions.ListAdoptedInboxesAsync()).ToDictionary(static pair => pair.Key, static pair => pair.Value.ToString());
+        (sessions.AdoptedInboxes ?? await sessions.ListAdoptedInboxesAsync()).ToDictionary(static pair => pair.Key, static pair => pair.Value.ToString());
 
     /// <summary>How much longer unlisted gateways may hold leases. Zero on a standalone server, whose gateway ends with it.</summary>
     private TimeSpan CompleteIn()

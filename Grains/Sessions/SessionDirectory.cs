@@ -9,6 +9,9 @@ public sealed class SessionDirectory(ISessionRows rows, IGrainStorageSerializer 
     /// <inheritdoc cref="ISessionRows.AreInDatabase"/>
     public bool AreInDatabase => rows.AreInDatabase;
 
+    /// <summary>The last result of <see cref="ListAdoptedInboxesAsync"/>; null before the first. Only an import adds any, and no server runs then.</summary>
+    public IReadOnlyDictionary<string, AckInbox>? AdoptedInboxes { get; private set; }
+
     /// <summary>Writes and reads a dummy session, so that the first client does not wait for that code to load.</summary>
     public void WarmUp() => serializer.Deserialize<SessionState>(serializer.Serialize(new SessionState { Channels = ["rehearsal"] }));
 
@@ -39,6 +42,6 @@ public sealed class SessionDirectory(ISessionRows rows, IGrainStorageSerializer 
                 : throw new InvalidDataException($"A session's ack inbox is none: {text}.");
         }
 
-        return adopted;
+        return AdoptedInboxes = adopted;
     }
 }

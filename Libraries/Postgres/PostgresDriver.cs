@@ -42,7 +42,11 @@ internal sealed class PostgresDriver : IDatabaseDriver
     {
         try
         {
-            return new NpgsqlConnectionStringBuilder(connectionString).Host is { Length: > 0 } ? null : "Host is missing";
+            return new NpgsqlConnectionStringBuilder(SqlSource.WithUsualMode(connectionString)).Host is { Length: > 0 } ? null : "Host is missing";
+        }
+        catch (SourceException exception)
+        {
+            return exception.Message;
         }
         catch (ArgumentException)
         {

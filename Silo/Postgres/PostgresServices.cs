@@ -2,6 +2,7 @@ using Bayou.Grains.Replicas;
 using Bayou.Grains.Sessions;
 using Bayou.Hosting.Configuration;
 using Bayou.Hosting.Health;
+using Bayou.Postgres.Importing;
 using Bayou.Storage.Postgres;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -46,13 +47,14 @@ internal static class PostgresServices
     /// <summary>Adds the data source and its watch.</summary>
     private static void AddDatabase(IServiceCollection services, ServerOptions options)
     {
+        var connectionString = SqlSource.WithUsualMode(options.Postgres);
         services.AddSingleton(_ => DatabaseSessions.Open(
-            new NpgsqlConnectionStringBuilder(options.Postgres) { ApplicationName = "bayou" }, PostgresSchema.Name));
+            new NpgsqlConnectionStringBuilder(connectionString) { ApplicationName = "bayou" }, PostgresSchema.Name));
 
         // During an outage these categories log every attempt several times, with stacks. The watch reports it once, as does the gateway whose request failed.
         services.AddLogging(static logging => logging.AddFilter("Orleans.Storage.AdoNetGrainStorage", LogLevel.Critical)
-            .AddFilter("Orleans.Grain", LogLevel.Critical));
-        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<DatabaseWatch>(provider, options.Postgres));
+            .AddFilter(typeof(ClusterStorage).FullName, LogLevel.Critical).AddFilter("Orleans.Grain", LogLevel.Critical));
+        services.AddSingleton(provider => ActivatorUtilities.CreateInstance<DatabaseWatch>(provider, connectionString));
         services.AddHostedService(static provider => provider.GetRequiredService<DatabaseWatch>());
         services.AddHealthChecks()
             .Add(new("database", static provider => provider.GetRequiredService<DatabaseWatch>(), failureStatus: null, tags: [HealthPages.Readiness]));

@@ -53,7 +53,7 @@ internal static partial class SqlSource
             var isUrl = Schemes.Any(scheme => source.StartsWith(scheme, StringComparison.OrdinalIgnoreCase));
             variables ??= Environment.GetEnvironmentVariable;
             return (isUrl ? [.. PairsOfUrl(source)] : PairsOf(source)) is { } pairs ? FromPairs(pairs, unlessSaid, variables)
-                : source.Contains(';', StringComparison.Ordinal) ? WithUsualMode(new(source), variables).ConnectionString
+                : source.Contains(';', StringComparison.Ordinal) ? WithUsualMode(source, variables)
                 : throw new FormatException("It is none of the three.");
         }
         catch (Exception exception) when (exception is ArgumentException or FormatException)
@@ -63,6 +63,19 @@ internal static partial class SqlSource
                 "The database must be given as host=... user=... dbname=..., or as postgres://user@host/database. Known settings: "
                     + $"{string.Join(", ", Names.Keys)}.", exception);
         }
+    }
+
+    /// <summary>Gives a connection string of Npgsql the mode of PGSSLMODE, which Npgsql does not read, unless it has one.</summary>
+    /// <exception cref="SourceException">The variable names no mode.</exception>
+    public static string WithUsualMode(string connectionString, Func<string, string?>? variables = null)
+    {
+        var settings = new NpgsqlConnectionStringBuilder(connectionString);
+        if (!settings.ShouldSerialize(Names["sslmode"]) && CanEncrypt(settings) && FindUsualMode(variables ?? Environment.GetEnvironmentVariable) is { } mode)
+        {
+            settings.SslMode = mode;
+        }
+
+        return settings.ConnectionString;
     }
 
     /// <summary>The database and its host, and nothing that may be secret.</summary>
@@ -148,16 +161,8 @@ internal static partial class SqlSource
         return settings.ConnectionString;
     }
 
-    private static NpgsqlConnectionStringBuilder WithUsualMode(NpgsqlConnectionStringBuilder settings, Func<string, string?> variables)
-    {
-        // PostgreSQL does not encrypt connections over Unix sockets.
-        if (!settings.ShouldSerialize(Names["sslmode"]) && settings.Host is not ['/', ..] && FindUsualMode(variables) is { } mode)
-        {
-            settings.SslMode = mode;
-        }
-
-        return settings;
-    }
+    /// <summary>PostgreSQL does not encrypt connections over Unix sockets.</summary>
+    private static bool CanEncrypt(NpgsqlConnectionStringBuilder settings) => settings.Host is not ['/', ..];
 
     private static SslMode? FindUsualMode(Func<string, string?> variables) => variables("PGSSLMODE") is { Length: > 0 } mode ? ModeOf(mode) : null;
 
@@ -169,9 +174,8 @@ internal static partial class SqlSource
     /// <summary>Resolves the TLS settings that depend on each other as the old driver did, which Npgsql does not.</summary>
     private static void SettleEncryption(NpgsqlConnectionStringBuilder settings, string? usualRoot)
     {
-        if (settings.Host!.StartsWith('/'))
+        if (!CanEncrypt(settings))
         {
-            // PostgreSQL does not encrypt connections over Unix sockets.
             settings.SslMode = SslMode.Disable;
         }
 

@@ -1,6 +1,8 @@
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
+using Bayou.TestKit.Stan.Wire;
+using Google.Protobuf;
 using Xunit;
 
 namespace Bayou.ProcessTests.Databases;
@@ -33,6 +35,75 @@ public sealed class MetadataTests
         await database.ExecuteAsync("ALTER ROLE keeper SET default_transaction_read_only = off");
         await server.WaitForLogAsync("PostgreSQL reachable again");
         await StanClient.ConnectAsync(connection);
+    }
+
+    [Fact]
+    public async Task Subscription_that_needs_the_database_holds_up_none_that_does_not()
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf") };
+        await using var server = await StartAsync(launch, "data", database);
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(connection);
+        await client.SubscribeAsync("known");
+
+        await database.StopAsync();
+        Assert.NotEmpty((await client.TrySubscribeAsync("further")).Response.Error);
+        Assert.NotEmpty((await client.TrySubscribeAsync("further")).Response.Error);
+        var second = await client.SubscribeAsync("known");
+
+        await client.PublishAsync("known", "x");
+        await second.TakeAndAckAsync(1);
+        await server.WaitForLogAsync("PostgreSQL unreachable");
+        Assert.DoesNotContain("storage provider", server.Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Gateway_that_starts_while_the_database_is_away_serves_the_sessions_that_are_open()
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf") };
+        var routes = FreePort.Find();
+        await using var server = await StartAsync(launch, "data", database, routes: routes);
+        await using var before = await NatsConnection.ConnectAsync(server.Port);
+        var client = await StanClient.ConnectAsync(before);
+        await client.PublishAsync("orders", "before");
+        await database.StopAsync();
+
+        var other = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("gateway.conf") };
+        await File.WriteAllTextAsync(other.ConfigurationFile, $$"""
+            listen: 127.0.0.1:{{other.Port}}
+            cluster { name: here, listen: 127.0.0.1:{{FreePort.Find()}}, routes: [ "nats://127.0.0.1:{{routes}}" ] }
+            bayou { role: gateway }
+            """, TestContext.Current.CancellationToken);
+        await using var gateway = await ServerProcess.StartAsync(other);
+
+        await using var after = await NatsConnection.ConnectAsync(gateway.Port);
+        var ack = await after.RequestAsync($"{client.Subjects.PubPrefix}.orders", client.NewMessage("orders", "after"u8).ToByteArray());
+        Assert.Empty(PubAck.Parser.ParseFrom(ack.Payload).Error);
+    }
+
+    [Fact]
+    public async Task Server_insists_on_encryption_if_the_environment_says_so()
+    {
+        Assert.SkipUnless(PostgresServer.IsInstalled, "PostgreSQL is not installed; metadata in a database are not tested.");
+        await using var database = await PostgresServer.StartAsync();
+        using var directory = new TemporaryDirectory();
+        var launch = new ServerLaunch { Directory = directory.Path, ConfigurationFile = directory.File("bayou.conf"), Wrapper = ["env", "PGSSLMODE=require"] };
+        await File.WriteAllTextAsync(launch.ConfigurationFile, $$"""
+            listen: 127.0.0.1:{{launch.Port}}
+            cluster { name: here, listen: 127.0.0.1:{{FreePort.Find()}} }
+            streaming { dir: data, cluster { node_id: a, bootstrap: true } }
+            bayou { metadata: postgres, postgres: "{{database.ConnectionString}}" }
+            """, TestContext.Current.CancellationToken);
+
+        await using var server = ServerProcess.Begin(launch);
+
+        Assert.Contains("SSL", await server.WaitForLogAsync("PostgreSQL unreachable"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -284,12 +355,12 @@ public sealed class MetadataTests
         database is null ? "" : $"bayou {{ metadata: postgres, postgres: \"{database.ConnectionString};Database={name}\" }}";
 
     private static async Task<ServerProcess> StartAsync(
-        ServerLaunch launch, string data, PostgresServer? database, string streaming = "", string name = "postgres")
+        ServerLaunch launch, string data, PostgresServer? database, string streaming = "", string name = "postgres", int? routes = null)
     {
         await File.WriteAllTextAsync(launch.ConfigurationFile!, $$"""
             listen: 127.0.0.1:{{launch.Port}}
             http: 127.0.0.1:{{launch.MonitoringPort}}
-            cluster { name: here, listen: 127.0.0.1:{{FreePort.Find()}} }
+            cluster { name: here, listen: 127.0.0.1:{{routes ?? FreePort.Find()}} }
             streaming { dir: {{data}}, cluster { node_id: a, bootstrap: true }, {{streaming}} }
             {{MetadataIn(database, name)}}
             """, TestContext.Current.CancellationToken);

@@ -64,13 +64,7 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
         await using var server = await ServerProcess.StartAsync(Launch(directory, database.ConnectionString));
         await using var connection = await NatsConnection.ConnectAsync(server.Port);
         var client = await StanClient.ConnectAsync(connection);
-        await database.ExecuteAsync("""
-            CREATE TABLE public.Seen (Setting text);
-            GRANT ALL ON public.Seen TO PUBLIC;
-            CREATE FUNCTION public.See() RETURNS trigger LANGUAGE plpgsql
-                AS 'BEGIN INSERT INTO public.Seen VALUES (current_setting(''synchronous_commit'')); RETURN NULL; END';
-            CREATE CONSTRAINT TRIGGER AtCommit AFTER INSERT ON bayou_store.MessageBatch INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION public.See()
-            """);
+        await database.ExecuteAsync(NoteCommits("INSERT ON bayou_store.MessageBatch"));
 
         // Any other value keeps a commit on the disk, and is the administrator's choice.
         foreach (var (setting, used) in new[] { ("off", "on"), ("local", "local") })
@@ -80,6 +74,71 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
             await client.PublishAsync("orders", "x");
             Assert.Equal(used, (await database.ExecuteAsync("SELECT DISTINCT Setting FROM public.Seen")).Trim());
         }
+    }
+
+    /// <summary>The write that attaches the owner's connection makes its claim durable too.</summary>
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Standby_takes_over_durably_after_the_database_has_turned_that_off()
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var active = await ServerProcess.StartAsync(Launch(directory, database.ConnectionString, "-ft_group", "pair"));
+        await using var standby = await StandByAsync(active);
+        await FillAsync(active, 1, 3);
+        await database.SetAsync("synchronous_commit", "off");
+        await database.ExecuteAsync(NoteCommits("UPDATE OF Backend ON bayou_store.Owner"));
+
+        await active.KillAsync();
+
+        await standby.WaitForLogAsync(Ready);
+        await RequireAsync(standby, 3);
+        Assert.Equal("off\non", (await database.ExecuteAsync("SELECT Setting FROM public.Seen LIMIT 2")).Trim());
+    }
+
+    /// <summary>A standby may have taken over meanwhile. Its clients' pings come here too, and a client gives up at the first refusal.</summary>
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Server_tells_no_client_that_it_is_replaced_while_the_database_is_away()
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var server = await ServerProcess.StartAsync(Launch(directory, database.ConnectionString, "-ft_group", "pair"));
+        await using var connection = await NatsConnection.ConnectAsync(server.Port);
+        var unknown = await StanClient.ConnectAsync(connection);
+        await unknown.CloseAsync();
+        await Eventually.HoldsAsync(async () => (await unknown.PingAsync()).Payload.Length > 0);
+
+        await database.StopAsync();
+        await server.WaitForLogAsync("PostgreSQL unreachable");
+        Assert.Empty((await unknown.PingAsync()).Payload);
+
+        await database.ResumeAsync();
+        await Eventually.HoldsAsync(async () => (await unknown.PingAsync()).Payload.Length > 0);
+    }
+
+    [Fact]
+    [Trait("Stage", "extended")]
+    public async Task Nothing_is_committed_or_taken_over_while_the_database_does_not_sync()
+    {
+        await using var database = await StartDatabaseAsync();
+        using var directory = new TemporaryDirectory();
+        await using var active = await ServerProcess.StartAsync(Launch(directory, database.ConnectionString, "-ft_group", "pair"));
+        await using var standby = await StandByAsync(active);
+        await using var connection = await NatsConnection.ConnectAsync(active.Port);
+        var client = await StanClient.ConnectAsync(connection);
+        await client.PublishAsync("pair", "before");
+
+        await database.SetAsync("fsync", "off");
+        Assert.NotEmpty((await client.TryPublishAsync("pair", "meanwhile"u8)).Error);
+        await active.WaitForLogAsync("publishes wait for it: it has fsync = off");
+        await standby.WaitForLogAsync("cannot take the store over: it has fsync = off");
+        Assert.Equal("1", (await database.ExecuteAsync("SELECT count(*) FROM bayou_store.MessageBatch")).Trim());
+
+        await standby.StopAsync();
+        await database.SetAsync("fsync", "on");
+        await active.WaitForLogAsync("PostgreSQL reachable again");
+        await client.PublishAsync("pair", "after");
     }
 
     [Fact]
@@ -219,13 +278,17 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
         await using var server = await ServerProcess.StartAsync(Launch(directory, database.ConnectionString));
         await using var pool = await StartPoolAsync(database, "transaction");
         await using var second = ServerProcess.Begin(Launch(directory, database.ConnectionString));
-        await using var careless = ServerProcess.Begin(Launch(directory, $"{database.ConnectionString};Options=-c synchronous_commit=off"));
         await using var shared = ServerProcess.Begin(Launch(directory, pool.ConnectionString));
-        Assert.All(await Task.WhenAll(second.ExitAsync(), careless.ExitAsync(), shared.ExitAsync()), static exitCode => Assert.Equal(1, exitCode));
+        Assert.All(await Task.WhenAll(second.ExitAsync(), shared.ExitAsync()), static exitCode => Assert.Equal(1, exitCode));
         Assert.Contains($"is in use by another server: process {server.ProcessId} on ", second.Log, StringComparison.Ordinal);
-        Assert.Contains("synchronous_commit = off", careless.Log, StringComparison.Ordinal);
         Assert.Contains("pool_mode = session", shared.Log, StringComparison.Ordinal);
         Assert.Equal(0, await server.StopAsync());
+
+        await database.SetAsync("fsync", "off");
+        await using var careless = ServerProcess.Begin(Launch(directory, database.ConnectionString));
+        Assert.Equal(1, await careless.ExitAsync());
+        Assert.Contains("fsync = off", careless.Log, StringComparison.Ordinal);
+        await database.SetAsync("fsync", "on");
 
         await database.ExecuteAsync("UPDATE bayou_store.Owner SET Level = 99");
         await using var older = ServerProcess.Begin(Launch(directory, database.ConnectionString));
@@ -368,6 +431,15 @@ public sealed class SqlStoreTests(ITestOutputHelper output)
 
         Assert.Equal([1UL, 2UL, 3UL], (await subscription.TakeAndAckAsync(3)).Select(static message => message.Sequence));
     }
+
+    /// <summary>Statements by which each such change notes in <c>public.Seen</c> how it is committed.</summary>
+    private static string NoteCommits(string change) => $"""
+        CREATE TABLE public.Seen (Setting text);
+        GRANT ALL ON public.Seen TO PUBLIC;
+        CREATE FUNCTION public.See() RETURNS trigger LANGUAGE plpgsql
+            AS 'BEGIN INSERT INTO public.Seen VALUES (current_setting(''synchronous_commit'')); RETURN NULL; END';
+        CREATE CONSTRAINT TRIGGER AtCommit AFTER {change} INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION public.See()
+        """;
 
     private static async Task<ServerProcess> StandByAsync(ServerProcess active)
     {

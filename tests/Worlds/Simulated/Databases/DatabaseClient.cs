@@ -57,11 +57,16 @@ internal sealed class DatabaseClient(SimulatedDatabase database, LaneThreads thr
 
     public (List<GroupRow> Groups, List<StoredEntry> Entries) ReadGroups() => Reach().ReadGroups();
 
-    public List<(byte[] Data, ulong First)> ReadBatches(GroupId group, ulong from, ulong to, int limit) =>
-    [
-        .. Reach().BatchesOf(group).Where(row => row.Key >= from && row.Key <= to).Take(limit)
-            .Select(static row => (row.Value.Data.ToArray(), row.Value.First)),
-    ];
+    public List<(byte[] Data, ulong First)> ReadBatches(GroupId group, ulong from, ulong to, int limit)
+    {
+        var bytes = 0L;
+        return
+        [
+            .. Reach().BatchesOf(group).Where(row => row.Key >= from && row.Key <= to).Take(limit)
+                .TakeWhile(row => (bytes += row.Value.Data.Length) - row.Value.Data.Length < IStoreDatabase.ReadBytes)
+                .Select(static row => (row.Value.Data.ToArray(), row.Value.First)),
+        ];
+    }
 
     public List<(ulong First, ulong Last, long StoredAt)> ListBatches(GroupId group, ulong from, ulong to, int limit)
     {
