@@ -1,3 +1,5 @@
+using System.Text;
+using Bayou.Gateway.Settings;
 using Bayou.Records;
 
 namespace Bayou.Gateway.Protocol;
@@ -89,8 +91,14 @@ public static class SubjectRules
         subject.IsEmpty || subject[0] == Separator || subject[^1] == Separator || subject.IndexOf(".."u8) >= 0;
 
     /// <summary>Whether the reply subject is reserved for servers, so that clients may not use it.</summary>
-    public static bool IsReservedReply(ReadOnlySpan<byte> replyTo) =>
-        MayBeReserved(replyTo) && (replyTo.StartsWith("_R_."u8) || IsReservedForServers(replyTo) || replyTo.StartsWith("$JS.ACK."u8));
+    public static bool IsReservedReply(ReadOnlySpan<byte> replyTo) => MayBeReserved(replyTo)
+        && (replyTo.StartsWith("_R_."u8) || IsReservedForServers(replyTo) || replyTo.StartsWith("$JS.ACK."u8) || IsCallout(replyTo));
+
+    /// <summary>
+    /// Whether this is the subject of auth callouts, which no request may name for its answer. A consumer would answer a pull with a stored message, and the
+    /// service would take that for the server's request.
+    /// </summary>
+    public static bool IsCallout(ReadOnlySpan<byte> subject) => Ascii.Equals(subject, CalloutOptions.Subject);
 
     /// <summary>Whether the subject is reserved for servers, so that clients may not publish to it.</summary>
     public static bool IsReservedForServers(ReadOnlySpan<byte> subject) =>

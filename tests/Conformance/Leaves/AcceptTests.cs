@@ -114,6 +114,22 @@ public sealed class AcceptTests(OneHub fixture) : IClassFixture<OneHub>
         await good.ReadUntilAsync($"LS- {_name}\r\n");
     }
 
+    /// <summary>A consumer would answer a pull there with a stored message, which the service takes for the server's request.</summary>
+    [Theory]
+    [InlineData("$SYS.REQ.USER.AUTH")]
+    [InlineData("_GR_.aaaaaa.bbbbbb.$SYS.REQ.USER.AUTH")]
+    public async Task A_request_names_no_auth_callout_for_its_answer(string reply)
+    {
+        var client = await Hub.ConnectAsync("a");
+        var requests = client.Subscribe(_name);
+        await client.RoundTripAsync();
+        using var leaf = await LogInAsync("a");
+
+        await leaf.RoundTripAsync($"LMSG {_name} {reply} 1\r\nx\r\nLMSG {_name} inbox 1\r\ny\r\n");
+
+        Assert.Equal("y", (await requests.NextAsync()).Text);
+    }
+
     [Fact]
     public async Task Extreme_interest_does_no_harm()
     {

@@ -143,6 +143,11 @@ internal readonly struct LeafCommands(LeafSession session) : IRouteCommandHandle
             TotalSizeDigits = command.TotalSizeDigits,
         };
 
+        if (SubjectRules.IsCallout(message.ReplyTo))
+        {
+            return ProtocolError.None;
+        }
+
         // JetStream takes another account in this header for a reason to allow less, so there it stays.
         if (leaf.Login is not null && RequestInfo.MayBeIn(message.Headers) && !subject.StartsWith("$JS."u8) && leaf.Account != session.Services.Accounts.System)
         {

@@ -72,6 +72,8 @@ public sealed class SubjectRulesTests
     [InlineData("_R_.x", true)]
     [InlineData("_GR_.x", true)]
     [InlineData("$JS.ACK.x", true)]
+    [InlineData("$SYS.REQ.USER.AUTH", true)]
+    [InlineData("$SYS.broker.state", false)]
     [InlineData("_R_", false)]
     [InlineData("_INBOX.x", false)]
     [InlineData("", false)]
