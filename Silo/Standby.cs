@@ -1,7 +1,9 @@
 using Bayou.Gateway;
 using Bayou.Gateway.Logins;
 using Bayou.Gateway.Pages.Streaming;
+using Bayou.Gateway.Peers;
 using Bayou.Gateway.Peers.Routes;
+using Bayou.Gateway.Peers.Uplinks;
 using Bayou.Gateway.SystemServices.Monitoring;
 using Bayou.Grains.Interfaces;
 using Bayou.Hosting;
@@ -40,6 +42,12 @@ internal static class Standby
         var stopping = server.Lifetime.ApplicationStopping;
         try
         {
+            if (server.Services.GetService<UplinkClient>() is { } uplink)
+            {
+                // To learn the other servers of the NATS system, and to report a wrong login before it matters.
+                await uplink.ConnectAsync(mayWait: true);
+            }
+
             await server.StartAsync();
         }
         catch (OperationCanceledException) when (SignalLifetime.Of(server) is { IsToldToEnd: true })
@@ -66,6 +74,7 @@ internal static class Standby
             store = null;
         }
 
+        var discovered = DiscoveredServers.Of(server.Services);
         await server.StopAsync();
         place.Notes.Hold();
         server.Services.FlushLogs();
@@ -73,6 +82,7 @@ internal static class Standby
         {
             Options = server.Services.GetRequiredService<ConfigReloader>().Options,
             Standby = server.Services.GetRequiredService<ReloadableSettings>().Now,
+            Discovered = discovered,
         });
     }
 

@@ -71,7 +71,7 @@ internal sealed class StoreConnection(NpgsqlDataSource database, long epoch, Gui
         SELECT set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true), 1 / current_setting('fsync')::boolean::int
         """;
 
-    /// <summary>Makes all of a session's transactions wait for the disk. The first one takes this server's claim along, which is before it in the log.</summary>
+    /// <summary>Makes all transactions of a session wait for the disk. The first one makes this server's earlier claim durable too.</summary>
     private const string BeginDurably = "SELECT set_config('synchronous_commit', 'on', false) WHERE current_setting('synchronous_commit') = 'off'";
 
     private const string BeWriter = "SET application_name = 'bayou writer'";

@@ -186,7 +186,10 @@ public static class GatewayServices
             options,
             provider.GetRequiredService<Uplink>(),
             new UplinkConnector(options, provider.GetRequiredService<ServerIdentity>().Name, provider.GetRequiredService<PeerConnector>()),
-            provider.GetRequiredService<PeerServices>()));
+            provider.GetRequiredService<PeerServices>())
+        {
+            Learned = provider.GetService<DiscoveredServers>()?.Uplinks ?? [],
+        });
         services.AddHostedService(static provider => provider.GetRequiredService<UplinkClient>());
     }
 

@@ -22,7 +22,7 @@ public sealed class ConnIdGrain(
         DeactivateOnIdle();
     }
 
-    /// <summary>A client gives up when it hears that it is unknown, so a server that may have a successor must not say so: the client may be that one's.</summary>
+    /// <summary>A client gives up when it hears that it is unknown. It may be a successor's, so a server that may have one does not say so.</summary>
     public Task<ClientId?> FindAsync() => Task.FromResult<ClientId?>(
         state.State.Client is { Length: > 0 } client ? new ClientId(client)
         : host.Services.Store.MayBeTakenOver ? throw new LeaderMovedException("The store may have been taken over.")

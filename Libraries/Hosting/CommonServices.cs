@@ -78,6 +78,7 @@ internal static class CommonServices
         .AddGateway(options.Gateway)
         .AddSingleton<AccountFiles, SyncedAccountFiles>()
         .AddSingleton(source)
+        .AddSingleton(source.Discovered)
         .AddSingleton<ConfigReloader>()
         .AddSingleton<IConfigurationReload>(static provider => provider.GetRequiredService<ConfigReloader>());
 

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Bayou.TestKit.Stan;
@@ -88,6 +89,53 @@ public sealed class FaultToleranceTests
         await using var connection = await NatsConnection.ConnectAsync(back.Port);
         await WaitUntilServedAsync(connection);
         await (await StanClient.ConnectAsync(connection)).PublishAsync("pair", "after");
+    }
+
+    /// <summary>The others name only the first server, as in many configurations of nats-server.</summary>
+    [Fact]
+    public async Task Standby_that_takes_over_keeps_the_routes_that_the_lost_server_has_told_it_of()
+    {
+        using var directory = new TemporaryDirectory();
+        int[] routes = [FreePort.Find(), FreePort.Find(), FreePort.Find()];
+        await using var active = await ServerProcess.StartAsync(Launch(directory, routes, 0));
+        await using ServerProcess one = ServerProcess.Begin(Launch(directory, routes, 1)), two = ServerProcess.Begin(Launch(directory, routes, 2));
+        await Task.WhenAll(WaitForRoutesAsync(one, 2), WaitForRoutesAsync(two, 2));
+
+        await active.KillAsync();
+
+        await Eventually.HoldsAsync(() => Task.FromResult(IsActive(one) || IsActive(two)));
+        await using var connection = await NatsConnection.ConnectAsync((IsActive(one) ? two : one).Port);
+        await WaitUntilServedAsync(connection);
+        await (await StanClient.ConnectAsync(connection)).PublishAsync("pair", "after");
+
+        static bool IsActive(ServerProcess server) => server.Log.Contains(Ready, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Standby_takes_over_at_another_server_of_its_NATS_system()
+    {
+        using var directory = new TemporaryDirectory();
+        using var other = new TemporaryDirectory();
+        var seed = $"nats://127.0.0.1:{FreePort.Find()}";
+        await using var named = await StartNatsAsync("named", "-cluster", seed);
+        await using var left = await StartNatsAsync("left", "-cluster", $"nats://127.0.0.1:{FreePort.Find()}", "-routes", seed);
+        await WaitForRoutesAsync(named, 1);
+        string[] flags = ["-ft_group", "pair", "-ns", $"nats://127.0.0.1:{named.Port}"];
+        await using var active = await ServerProcess.StartAsync(new ServerLaunch { Directory = directory.Path, Flags = flags });
+        await using var standby = ServerProcess.Begin(new ServerLaunch { Directory = directory.Path, Flags = flags });
+        await standby.WaitForLogAsync("Standby of group pair");
+        await using var connection = await NatsConnection.ConnectAsync(left.Port);
+        await WaitUntilServedAsync(connection);
+
+        await named.KillAsync();
+        await active.KillAsync();
+
+        await standby.WaitForLogAsync(Ready);
+        await WaitUntilServedAsync(connection);
+        await (await StanClient.ConnectAsync(connection)).PublishAsync("pair", "after");
+
+        Task<ServerProcess> StartNatsAsync(string name, params string[] routes) =>
+            ServerProcess.StartAsync(new ServerLaunch { Directory = other.File(name), Flags = ["-cid", name, "-cluster_name", "nats", .. routes] });
     }
 
     /// <summary>A server of a group or a partition gives out ack inboxes of another form, and subscriptions outlive a restart.</summary>
@@ -333,6 +381,15 @@ public sealed class FaultToleranceTests
         await WaitUntilServedAsync(subscription.Client.Nats);
         await subscription.Client.PublishAsync("pair", 1, 2);
         Assert.Equal([1UL, 2UL], (await subscription.TakeAndAckAsync(2)).Select(static message => message.Sequence));
+    }
+
+    private static async Task WaitForRoutesAsync(ServerProcess server, int count)
+    {
+        using var http = new HttpClient();
+        await server.WaitForLogAsync("Server is ready");
+        var page = new Uri(server.Monitoring, "/routez");
+        await Eventually.HoldsAsync(async () =>
+            JsonElement.Parse(await http.GetStringAsync(page, TestContext.Current.CancellationToken)).GetProperty("num_routes").GetInt32() == count);
     }
 
     private static Task WaitUntilServedAsync(NatsConnection connection) =>

@@ -1,4 +1,5 @@
 using Bayou.Gateway.Logins;
+using Bayou.Gateway.Peers;
 using Bayou.Hosting.Configuration;
 
 namespace Bayou.Hosting.Reloading;
@@ -11,4 +12,7 @@ internal sealed record ConfigSource(ServerOptions Options, FileBudget Files, Fun
 {
     /// <summary>The last settings of this process as a standby; null if it has not stood by.</summary>
     public GatewaySettings? Standby { get; init; }
+
+    /// <summary>The servers that this process has discovered as a standby.</summary>
+    public DiscoveredServers Discovered { get; init; } = new();
 }

@@ -376,6 +376,12 @@ public sealed partial class RouteMesh : IClusterName
         return JoinCluster(route, connect.Cluster ?? "", connect.IsClusterDynamic);
     }
 
+    /// <summary>Introductions of the servers that this one has routes to, and would not dial by its configuration.</summary>
+    internal RouteInfo[] ListDiscovered() => [.. Routes.Where(static route => !route.IsConfigured).Select(route => IntroductionOf(route, route.Remote!))];
+
+    /// <summary>Dials a server that this process has listed with <see cref="ListDiscovered"/> while it was a standby.</summary>
+    internal void MeetAgain(RouteInfo introduction) => OnHeardOf(introduction, _options, isVouchedFor: true);
+
     /// <summary>
     /// Handles an INFO that identifies a server, reports a change or introduces a third server. Returns undecided until <see cref="ChallengeAsync"/>
     /// has tested <see cref="RouteConnection.Rival"/>.
@@ -673,13 +679,20 @@ public sealed partial class RouteMesh : IClusterName
         ? route.IsConfigured || url.Password is not null || options.Password is null
         : RouteAuthenticator.Accepts(options.OtherPassword is "" ? options with { OtherPassword = null } : options, route.Login ?? new RouteConnect());
 
-    /// <summary>Tells other servers about a new one. They send it the password only if this INFO says that it asks for one.</summary>
-    private void Introduce(RouteConnection route, RouteInfo info, RouteConnection[] known)
+    /// <summary>The INFO by which another server can dial this route's. It sends the password only if this INFO says that one is asked for.</summary>
+    private RouteInfo IntroductionOf(RouteConnection route, RouteInfo info) => info with
     {
-        var ip = info.Ip ?? new RouteUrl(route.RemoteEndPoint?.Address.ToString() ?? info.Host, info.Port).ToString();
+        Ip = info.Ip ?? new RouteUrl(route.RemoteEndPoint?.Address.ToString() ?? info.Host, info.Port).ToString(),
+        AuthRequired = info.AuthRequired && IsKnown(route, _options),
 
         // The description may have secrets that were told to this server only.
-        var line = (info with { Ip = ip, AuthRequired = info.AuthRequired && IsKnown(route, _options), Bayou = null }).ToLine();
+        Bayou = null,
+    };
+
+    /// <summary>Tells other servers about a new one.</summary>
+    private void Introduce(RouteConnection route, RouteInfo info, RouteConnection[] known)
+    {
+        var line = IntroductionOf(route, info).ToLine();
         foreach (var other in known)
         {
             other.Send(line);

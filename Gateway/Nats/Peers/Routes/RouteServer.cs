@@ -6,7 +6,8 @@ using Microsoft.Extensions.Logging;
 namespace Bayou.Gateway.Peers.Routes;
 
 /// <summary>Takes part in the cluster from the moment when the server listens until it stops.</summary>
-internal sealed partial class RouteServer(RouteMesh mesh, RouteDialer dialer, GatewayListeners listeners, ILogger<RouteMesh> logger) : BackgroundService
+internal sealed partial class RouteServer(
+    RouteMesh mesh, RouteDialer dialer, GatewayListeners listeners, ILogger<RouteMesh> logger, DiscoveredServers? discovered = null) : BackgroundService
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
@@ -26,6 +27,10 @@ internal sealed partial class RouteServer(RouteMesh mesh, RouteDialer dialer, Ga
         mesh.ServerHeardOf += url => dialer.DialHeardOf(url, stoppingToken);
         mesh.Reloaded += () => dialer.DialConfigured(stoppingToken);
         dialer.DialConfigured(stoppingToken);
+        foreach (var introduction in discovered?.Routes ?? [])
+        {
+            mesh.MeetAgain(introduction);
+        }
     }
 
     /// <summary>Waits for the route listener and returns its address; null if the port is taken, which the code that starts the server reports.</summary>

@@ -32,8 +32,6 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
     private readonly CancellationTokenSource _stopping = new();
     private Task _running = Task.CompletedTask;
     private Task _watching = Task.CompletedTask;
-
-    /// <summary>The most recently discovered servers of the NATS system, other than the configured ones.</summary>
     private volatile IReadOnlyList<RouteUrl> _learned = [];
 
     internal UplinkClient(UplinkOptions options, Uplink uplink, UplinkConnector connector, PeerServices services)
@@ -43,6 +41,9 @@ public sealed partial class UplinkClient : IHostedService, IDisposable
         _connector = connector;
         _services = services;
     }
+
+    /// <summary>The most recently discovered servers of the NATS system, other than the configured ones.</summary>
+    internal IReadOnlyList<RouteUrl> Learned { get => _learned; init => _learned = value; }
 
     /// <summary>Connects for the first time. Without that the server is of no use, and should not start.</summary>
     /// <param name="mayWait">Whether the server starts all the same, and goes on trying as after a lost connection.</param>
