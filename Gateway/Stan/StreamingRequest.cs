@@ -70,13 +70,13 @@ internal sealed class StreamingRequest(
 /// <param name="Permissions">The sender's permissions; null if it is unrestricted, or another server has checked them.</param>
 internal readonly record struct RequestSender(string User, IPublishRights? Permissions)
 {
-    /// <summary>Whether the sender is barred from other users' sessions.</summary>
+    /// <summary>Whether the sender is barred from other users' sessions. A leaf is not, since clients move between it and the hub with theirs.</summary>
     public bool IsRestricted { get; private init; } = Permissions is not null;
 
     /// <summary>The sender of the message that the publisher's read loop is dispatching.</summary>
     public static RequestSender Of(IPublisher publisher) => publisher is Connection { PassedUser: { } user }
         ? new(user.Name, Permissions: null) { IsRestricted = user.IsRestricted }
-        : new(publisher.StreamingLogin.User ?? "", publisher.StreamingLogin.Rights);
+        : new(publisher.User ?? "", publisher.StreamingRights) { IsRestricted = publisher.Rights is not null };
 
     /// <summary>The user if the sender <see cref="IsRestricted"/>; else null.</summary>
     public string? RestrictedUser => IsRestricted ? User : null;

@@ -100,7 +100,7 @@ public sealed class ChannelRightTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Leaf_has_the_channels_and_sessions_of_the_user_that_it_logs_in_as(bool isAtStandby)
+    public async Task Leaf_has_the_channels_of_the_user_that_it_logs_in_as(bool isAtStandby)
     {
         using var directory = new TemporaryDirectory();
         var (file, routes, leaves) = (directory.File("rights.conf"), $"nats://127.0.0.1:{FreePort.Find()}", FreePort.Find());
@@ -126,15 +126,16 @@ public sealed class ChannelRightTests
         var secrets = atLeaf.Subscribe(UniqueName.Inbox());
         var request = new SubscriptionRequest { ClientId = guest.Id, Subject = "secret", Inbox = secrets.Subject, MaxInFlight = 9, AckWaitInSecs = 30 };
         atLeaf.Publish(guest.Subjects.SubRequests, request.ToByteArray(), UniqueName.Inbox());
-        var closed = await atLeaf.RequestAsync(guest.Subjects.CloseRequests, new CloseRequest { ClientId = boss.Id }.ToByteArray());
         var news = await guest.SubscribeAsync("news");
 
-        Assert.NotEmpty(CloseResponse.Parser.ParseFrom(closed.Payload).Error);
         await boss.PublishAsync("secret", "denied");
         await boss.PublishAsync("news", "open");
         await news.TakeAndAckAsync(1);
         Assert.Null(await secrets.NextOrNullAsync(Timeouts.Silence));
-        await guest.CloseAsync();
+
+        // A client may reconnect to the leaf, and go on with the session that it has opened at the hub.
+        var moved = await atLeaf.RequestAsync($"{boss.Subjects.PubPrefix}.news", boss.NewMessage("news", "moved"u8).ToByteArray());
+        Assert.Empty(PubAck.Parser.ParseFrom(moved.Payload).Error);
 
         async Task<ServerLaunch> LaunchAsync(string name, bool takesLeaves, params string[] flags)
         {

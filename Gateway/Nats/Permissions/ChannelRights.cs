@@ -48,7 +48,7 @@ internal static class ChannelRights
     [MethodImpl(MethodImplOptions.NoInlining)]
     private static bool RefuseRequest(in PublishedMessage message)
     {
-        if (message.Publisher is not { StreamingLogin.Rights: { } rights } client)
+        if (message.Publisher is not { StreamingRights: { } rights } client)
         {
             // Without a publisher it may be a restricted user's, republished by a stream.
             return message.Publisher is null;

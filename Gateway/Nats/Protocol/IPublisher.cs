@@ -20,11 +20,8 @@ public interface IPublisher
     /// <summary>The subjects that a client may use; null if it may use all, and for another server, which has checked its clients itself.</summary>
     IPublishRights? Rights { get; }
 
-    /// <summary>
-    /// The user and rights for sessions and channels of NATS Streaming. A leaf with restrictions has those of its login, since the other side cannot be
-    /// trusted to check the channel that a request names.
-    /// </summary>
-    (string? User, IPublishRights? Rights) StreamingLogin => (User, Rights);
+    /// <summary>The rights for the channel that a request of NATS Streaming names. A leaf has those of its login, since it may not check them.</summary>
+    IPublishRights? StreamingRights => Rights;
 
     /// <summary>Slows the publisher down; null if it speaks for many clients, who must not wait for one of them.</summary>
     IReadControl? ReadControl { get; }

@@ -34,7 +34,7 @@ internal abstract class LeafPeer : PacedPeer, IPublisher
 
     public bool IsDropped { get; protected set; }
 
-    public virtual (string? User, IPublishRights? Rights) StreamingLogin => default;
+    public virtual IPublishRights? StreamingRights => null;
 
     public bool MayName(ReadOnlySpan<byte> storedSubject) => SubjectRules.IsValid(storedSubject) && Subjects.MayReceive(storedSubject);
 }

@@ -45,7 +45,7 @@ internal sealed class PassedUsers
 
         (string Name, bool IsRestricted) user = publisher is Connection { PassedUser: { } passed }
             ? (passed.Name, passed.IsRestricted)
-            : (publisher.StreamingLogin.User ?? "", publisher.StreamingLogin.Rights is not null);
+            : (publisher.User ?? "", publisher.Rights is not null);
         if (user is ("", false))
         {
             return queueGroups;

@@ -62,7 +62,7 @@ internal sealed class LeafConnection : LeafPeer
 
     public override UserPermissions? Granted => Terms.Received;
 
-    public override (string? User, IPublishRights? Rights) StreamingLogin => Login is { Rights: { } rights } ? (Login.Options.Login, rights) : default;
+    public override IPublishRights? StreamingRights => Login?.Rights;
 
     internal override string? RemoteName => Terms.ServerName;
 
