@@ -360,10 +360,12 @@ keep() {
 
 show() { cat "$WORK/$1.kept" && [[ -s "$WORK/$1.status" ]] && return "$(<"$WORK/$1.status")"; }
 
-# Waits for the end of run_beside, and counts its tests. With the machine to themselves, all simulations take a quarter of an hour.
+# With the machine to themselves, all simulations take at most a quarter of an hour. If they ended long ago, another process may have that id.
+await_beside() { [[ -s "$WORK/worlds.status" ]] || suite_timeout=1200 limited tail --pid="$beside" -f /dev/null; }
+
+# Waits for the end of run_beside, and counts its tests.
 finish_beside() {
-  local suite_timeout=1200
-  if ! check "Waiting for the simulations" limited tail --pid="$beside" -f /dev/null; then
+  if ! check "Waiting for the simulations" await_beside; then
     kill "$beside"
     tail -v -n 20 "$WORK"/*.kept
     return
