@@ -82,7 +82,9 @@ use() {
 if (($# == 0)); then
   dotnet build -c Release "$ROOT/bench/Start" -v quiet
   dotnet build -c Release "$ROOT/bench/Load" -v quiet
-  dotnet publish "$ROOT/Silo" -c Release --use-current-runtime --self-contained false -p:PublishReadyToRun=true -p:StartProfile= -o "$WORK/program" -v quiet
+  # Without inlining across assemblies, as test.sh publishes it. The profile then has all that any form of the program lacks.
+  dotnet publish "$ROOT/Silo" -c Release --use-current-runtime --self-contained false -p:PublishReadyToRun=true -p:StartProfile= \
+    -p:PublishReadyToRunCrossgen2ExtraArgs= -o "$WORK/program" -v quiet
 fi
 
 cd "$WORK"
