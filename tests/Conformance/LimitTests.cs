@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Bayou.Gateway.Settings;
+using Bayou.TestKit;
 using Xunit;
 
 namespace Bayou.Conformance;
@@ -136,15 +137,16 @@ public sealed class LimitTests
     [Theory]
     [InlineData(ServerKind.Oracle)]
     [InlineData(ServerKind.Gateway)]
-    public async Task SilentClient_IsAskedTwiceAndThenClosed(ServerKind kind)
+    public Task SilentClient_IsAskedTwiceAndThenClosed(ServerKind kind) => Punctual.WithinAsync(TimeSpan.FromSeconds(3), async () =>
     {
         await using var server = await TestServer.StartAsync(kind, new GatewayOptions { PingInterval = TimeSpan.FromSeconds(0.4), MaxPingsOut = 2 });
+        var watch = Stopwatch.StartNew();
         using var client = await server.ConnectAsync();
         await client.RoundTripAsync(RawClient.Quiet);
-        var start = Stopwatch.GetTimestamp();
         Assert.Equal("PING\r\nPING\r\n-ERR 'Stale Connection'\r\n", await client.ReadToEndAsync());
-        Assert.InRange(Stopwatch.GetElapsedTime(start).TotalSeconds, 1.0, 3.0);
-    }
+        Assert.InRange(watch.Elapsed, TimeSpan.FromSeconds(1), Timeouts.Long);
+        return watch.Elapsed;
+    });
 
     [Theory]
     [InlineData(ServerKind.Oracle)]

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text;
+using Bayou.TestKit;
 using Bayou.TestKit.Stan;
 using Bayou.TestKit.Stan.Wire;
 using Google.Protobuf;
@@ -94,22 +95,25 @@ public sealed class DeliveryTests(StreamingServer server) : StreamingTests(serve
     }
 
     [Fact]
-    public async Task D11_D12_Redelivery_comes_each_ack_wait_and_counts()
+    public Task D11_D12_Redelivery_comes_each_ack_wait_and_counts() => Punctual.WithinAsync(TimeSpan.FromSeconds(0.6), async () =>
     {
         var client = await NewClientAsync();
         var channel = NewChannel();
         var subscription = await SubscribeAsync(client, channel, maxInFlight: 10);
+        var (watch, lateness) = (Stopwatch.StartNew(), new List<TimeSpan>());
         await client.PublishAsync(channel, "1");
         var first = await subscription.NextAsync();
         Assert.Equal((false, 0u), (first.Redelivered, first.RedeliveryCount));
-        var watch = Stopwatch.StartNew();
         for (uint round = 1; round <= 5; round++)
         {
             var again = await subscription.NextAsync();
             Assert.Equal((1ul, true, round, first.Timestamp), (again.Sequence, again.Redelivered, again.RedeliveryCount, again.Timestamp));
-            Assert.InRange(watch.Elapsed.TotalSeconds, round - 0.1, round + 0.6);
+            lateness.Add(watch.Elapsed - TimeSpan.FromSeconds(round));
         }
-    }
+
+        Assert.InRange(lateness.Min(), TimeSpan.FromSeconds(-0.1), Timeouts.Long);
+        return lateness.Max();
+    });
 
     [Fact]
     public async Task D11_Each_message_has_an_ack_wait_of_its_own()
@@ -120,11 +124,15 @@ public sealed class DeliveryTests(StreamingServer server) : StreamingTests(serve
         await client.PublishAsync(channel, "1");
         await subscription.NextAsync();
         await Task.Delay(500);
+        var watch = Stopwatch.StartNew();
         await client.PublishAsync(channel, "2");
-        await subscription.NextAsync();
-        subscription.Ack(1);
-        var again = await subscription.NextAsync();
-        Assert.Equal((2ul, true), (again.Sequence, again.Redelivered));
+        while (await subscription.NextAsync() is not { Sequence: 2, Redelivered: true })
+        {
+            // The first one is due half a second earlier, and must not take the second along.
+            Assert.InRange(watch.Elapsed, TimeSpan.Zero, Timeouts.Long);
+        }
+
+        Assert.InRange(watch.Elapsed, TimeSpan.FromSeconds(0.9), Timeouts.Long);
     }
 
     [Fact]

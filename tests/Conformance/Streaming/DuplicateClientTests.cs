@@ -38,7 +38,7 @@ public sealed class DuplicateClientTests(StreamingServer server) : StreamingTest
     }
 
     [Fact]
-    public async Task W24_Client_whose_connection_is_gone_is_replaced_at_once()
+    public Task W24_Client_whose_connection_is_gone_is_replaced_at_once() => Punctual.WithinAsync(TimeSpan.FromSeconds(0.45), async () =>
     {
         var doomed = await ConnectAsync();
         var first = await StanClient.ConnectAsync(doomed);
@@ -47,12 +47,13 @@ public sealed class DuplicateClientTests(StreamingServer server) : StreamingTest
         await WaitForNoRespondersAsync(second, first.HeartbeatInbox);
         var watch = Stopwatch.StartNew();
         var successor = await StanClient.ConnectAsync(second, first.Id);
-        Assert.True(watch.Elapsed < TimeSpan.FromMilliseconds(450), $"It took {watch.Elapsed}.");
+        watch.Stop();
         await ServesAsync(successor);
-    }
+        return watch.Elapsed;
+    });
 
     [Fact]
-    public async Task W24_Mute_client_is_replaced_after_half_a_second()
+    public Task W24_Mute_client_is_replaced_after_half_a_second() => Punctual.WithinAsync(TimeSpan.FromSeconds(1.5), async () =>
     {
         var first = await NewClientAsync();
         first.IsMute = true;
@@ -60,14 +61,16 @@ public sealed class DuplicateClientTests(StreamingServer server) : StreamingTest
         var subscription = await first.SubscribeAsync(channel);
         var watch = Stopwatch.StartNew();
         var successor = await NewClientAsync(first.Id);
-        Assert.InRange(watch.Elapsed, TimeSpan.FromMilliseconds(450), TimeSpan.FromMilliseconds(1500));
+        watch.Stop();
+        Assert.InRange(watch.Elapsed, TimeSpan.FromSeconds(0.45), Timeouts.Long);
         Assert.Single(first.Heartbeats);
         await ServesAsync(successor);
 
         // The subscriptions of the first one have ended with it.
         await successor.PublishAsync(channel, "for nobody");
         Assert.True(await subscription.IsQuietAsync());
-    }
+        return watch.Elapsed;
+    });
 
     [Fact]
     public async Task W25_Replaced_client_learns_it_from_publish_and_ping()

@@ -12,11 +12,11 @@ public sealed class HeartbeatTests(ImpatientServer server) : StreamingTests(serv
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(150);
 
     [Fact]
-    public async Task W21_Heartbeats_are_empty_requests_the_first_after_one_interval()
+    public Task W21_Heartbeats_are_empty_requests_the_first_after_one_interval() => Punctual.WithinAsync(5 * Tolerance, async () =>
     {
         var nats = await ConnectAsync();
         var heartbeats = nats.Subscribe(UniqueName.Inbox());
-        var watch = Stopwatch.StartNew();
+        var (watch, lateness) = (Stopwatch.StartNew(), new List<TimeSpan>());
         (_, var response) = await StanClient.TryConnectAsync(nats, UniqueName.Next("client"), request => request.HeartbeatInbox = heartbeats.Subject);
         Assert.Equal("", response.Error);
         for (var i = 1; i <= 3; i++)
@@ -25,29 +25,36 @@ public sealed class HeartbeatTests(ImpatientServer server) : StreamingTests(serv
             nats.Publish(heartbeat.ReplyTo, []);
             Assert.Empty(heartbeat.Payload);
             Assert.NotEmpty(heartbeat.ReplyTo);
-            Assert.InRange(watch.Elapsed, (i * Interval) - Tolerance, (i * Interval) + (5 * Tolerance));
+            lateness.Add(watch.Elapsed - (i * Interval));
         }
-    }
+
+        Assert.InRange(lateness.Min(), -Tolerance, Timeouts.Long);
+        return lateness.Max();
+    });
 
     [Fact]
-    public async Task W22_Mute_client_is_evicted_after_three_intervals_and_timeouts()
+    public Task W22_Mute_client_is_evicted_after_three_intervals_and_timeouts() => Punctual.WithinAsync(TimeSpan.FromSeconds(6), async () =>
     {
+        var watch = Stopwatch.StartNew();
         var client = await NewClientAsync();
         client.IsMute = true;
-        var lived = await LifeOfAsync(client);
-        Assert.InRange(lived, TimeSpan.FromSeconds(4.5) - Tolerance, TimeSpan.FromSeconds(6));
-    }
+        await AwaitEvictionAsync(client);
+        Assert.InRange(watch.Elapsed, TimeSpan.FromSeconds(4.5) - Tolerance, Timeouts.Long);
+        return watch.Elapsed;
+    });
 
     [Fact]
-    public async Task W22_Client_without_interest_in_its_inbox_is_evicted_after_three_intervals()
+    public Task W22_Client_without_interest_in_its_inbox_is_evicted_after_three_intervals() => Punctual.WithinAsync(TimeSpan.FromSeconds(4.3), async () =>
     {
         var nats = await ConnectAsync();
+        var watch = Stopwatch.StartNew();
         (var client, var response) = await StanClient.TryConnectAsync(
             nats, UniqueName.Next("client"), static request => request.HeartbeatInbox = UniqueName.Inbox());
         Assert.Equal("", response.Error);
-        var lived = await LifeOfAsync(client);
-        Assert.InRange(lived, TimeSpan.FromSeconds(3) - Tolerance, TimeSpan.FromSeconds(4.3));
-    }
+        await AwaitEvictionAsync(client);
+        Assert.InRange(watch.Elapsed, TimeSpan.FromSeconds(3) - Tolerance, Timeouts.Long);
+        return watch.Elapsed;
+    });
 
     [Fact]
     public async Task W22_Client_that_answers_stays()
@@ -71,7 +78,7 @@ public sealed class HeartbeatTests(ImpatientServer server) : StreamingTests(serv
         await durable.TakeAsync(3);
         durable.Ack(1);
         client.IsMute = true;
-        await LifeOfAsync(client);
+        await AwaitEvictionAsync(client);
         var again = await NewClientAsync(client.Id);
         var pending = await (await again.SubscribeAsync(channel, static request => request.DurableName = "d")).TakeAsync(2);
         Assert.Equal([2ul, 3ul], SequencesOf(pending));
@@ -115,8 +122,8 @@ public sealed class HeartbeatTests(ImpatientServer server) : StreamingTests(serv
         Assert.True(await first.IsQuietAsync());
     }
 
-    /// <summary>Time for which the server still accepts a client's publishes. A ping would provoke a heartbeat, so the test publishes.</summary>
-    private static async Task<TimeSpan> LifeOfAsync(StanClient client)
+    /// <summary>Waits until the server refuses a client's publishes. A ping would provoke a heartbeat, so the test publishes.</summary>
+    private static async Task AwaitEvictionAsync(StanClient client)
     {
         var watch = Stopwatch.StartNew();
         var channel = NewChannel();
@@ -125,7 +132,5 @@ public sealed class HeartbeatTests(ImpatientServer server) : StreamingTests(serv
             Assert.True(watch.Elapsed < Timeouts.Long, "The client was never evicted.");
             await Task.Delay(20);
         }
-
-        return watch.Elapsed;
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Bayou.TestKit;
 using Bayou.TestKit.Stan;
 using Bayou.TestKit.Stan.Wire;
 using Xunit;
@@ -120,30 +121,32 @@ public class QueueTests(StreamingServer server) : StreamingTests(server)
     [InlineData(true)]
     [InlineData(false)]
     [Trait("Features", "O3")]
-    public async Task D32_Pending_messages_of_a_member_that_leaves_go_to_the_others_soon_and_beyond_max_in_flight(bool crash)
-    {
-        (var client, var channel) = await StartAsync();
-        var leaving = await NewClientAsync();
-        var stays = await JoinAsync(client, channel, static request => request.MaxInFlight = 2);
-        var leaves = await JoinAsync(leaving, channel, static request => request.MaxInFlight = 2);
-        await client.PublishAsync(channel, 1, 4);
-        var left = SequencesOf(await leaves.TakeAsync(2));
-        await stays.TakeAsync(2);
-        var watch = Stopwatch.StartNew();
-        if (crash)
+    public Task D32_Pending_messages_of_a_member_that_leaves_go_to_the_others_soon_and_beyond_max_in_flight(bool crash) =>
+        Punctual.WithinAsync(TimeSpan.FromSeconds(0.5), async () =>
         {
-            await leaving.CloseAsync();
-        }
-        else
-        {
-            Assert.Equal("", await leaves.CloseAsync());
-        }
+            (var client, var channel) = await StartAsync();
+            var leaving = await NewClientAsync();
+            var stays = await JoinAsync(client, channel, static request => request.MaxInFlight = 2);
+            var leaves = await JoinAsync(leaving, channel, static request => request.MaxInFlight = 2);
+            await client.PublishAsync(channel, 1, 4);
+            var left = SequencesOf(await leaves.TakeAsync(2));
+            await stays.TakeAsync(2);
+            var watch = Stopwatch.StartNew();
+            if (crash)
+            {
+                await leaving.CloseAsync();
+            }
+            else
+            {
+                Assert.Equal("", await leaves.CloseAsync());
+            }
 
-        var taken = await stays.TakeAsync(2);
-        Assert.True(watch.Elapsed < TimeSpan.FromMilliseconds(500), $"It took {watch.Elapsed}.");
-        Assert.Equal(left, SequencesOf(taken));
-        Assert.All(taken, static message => Assert.True(message.Redelivered));
-    }
+            var taken = await stays.TakeAsync(2);
+            watch.Stop();
+            Assert.Equal(left, SequencesOf(taken));
+            Assert.All(taken, static message => Assert.True(message.Redelivered));
+            return watch.Elapsed;
+        });
 
     [Fact]
     public async Task D33_Unsubscribe_of_a_durable_group_deletes_it_only_with_the_last_member()
