@@ -80,13 +80,21 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
         // The hub has announced its interest by the time it answers.
         await hub.SettleAsync().WaitAsync(end);
-        var requests = new HubRequests(_connection, hub, time);
+        var requests = new HubRequests(_connection, hub, time, () => Absence.IsAway(hub, _acks.Receiver));
         await using var api = new RemoteApi(requests, _acks.Receiver.Api, "_INBOX", time) { IsBusyAsync = requests.IsBusyAsync };
         var (search, length, isInDoubt) = (new HubSearch(api, outbox.Created), 1, true);
         while (true)
         {
             var waiting = await _queue.ReadAsync(end);
             var outcome = new Outcome(0, isInDoubt && waiting is [var first, ..] ? await NameReceiverAsync(new HubStreams(api), first, end) : null);
+            if (outcome.Problem is null && isInDoubt && CanAskHub && waiting is [{ Subject: var subject }, ..]
+                && await Absence.FollowAsync(hub, _acks.Receiver, new HubStreams(api), subject, end))
+            {
+                // An earlier search got no answers, and so has found nothing.
+                (_sentSince, _searchedTo) = (null, 0);
+                search.End();
+            }
+
             outcome = outcome.Problem is null && isInDoubt && IsForgotten ? await SearchAsync(search, waiting, end) : outcome;
             if (outcome is (0, null) && waiting is not [] && !(isInDoubt && IsForgotten))
             {
@@ -139,6 +147,8 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
     /// <summary>Whether the hub may have forgotten the ids of messages that it has stored, and can be asked for them.</summary>
     private bool IsForgotten => CanAskHub && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
+
+    private HubAbsence Absence => field ??= new(_queue, options.Subjects);
 
     private bool CanAskHub => _acks.Receiver.CanBeAsked;
 

@@ -10,7 +10,11 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// Carries requests without headers to the hub alone, so that no subscriber of the leaf is taken for a hub that may be asked. Any thread, while nothing else
 /// is sent through <paramref name="hub"/>.
 /// </summary>
-internal sealed class HubRequests(AccountConnection account, HubConnection hub, TimeProvider time) : IRemoteConnection
+/// <param name="account">Takes the answers.</param>
+/// <param name="hub">The connection.</param>
+/// <param name="time">The clock for round trips.</param>
+/// <param name="isAway">Whether the hub's JetStream is away for now. A request then fails, and does not count as one that the hub never takes.</param>
+internal sealed class HubRequests(AccountConnection account, HubConnection hub, TimeProvider time, Func<bool> isAway) : IRemoteConnection
 {
     /// <summary>A PONG that takes longer has waited behind other bytes.</summary>
     private static readonly TimeSpan LateTime = TimeSpan.FromSeconds(1);
@@ -30,8 +34,8 @@ internal sealed class HubRequests(AccountConnection account, HubConnection hub, 
             hub.Flush();
 
             // A connection that has ended has no interests, so it looks like a hub that may not be asked.
-            return obstacle == HubObstacle.Congested || !hub.IsOurs
-                ? throw new IOException("the connection cannot carry a request")
+            return obstacle == HubObstacle.Congested || !hub.IsOurs ? throw new IOException("the connection cannot carry a request")
+                : obstacle == HubObstacle.Unwanted && isAway() ? throw new IOException("its JetStream is not available")
                 : Task.FromResult(obstacle == HubObstacle.None);
         }
     }

@@ -37,6 +37,9 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
     /// <inheritdoc cref="OutboxMarks.HasGivenUpList"/>
     public bool HasGivenUpList => _marks.HasGivenUpList;
 
+    /// <inheritdoc cref="OutboxMarks.IsAnswered"/>
+    public bool IsAnswered => _marks.IsAnswered;
+
     /// <summary>Reads the marks, which another server may have changed.</summary>
     public async Task BeginAsync(CancellationToken end)
     {
@@ -52,6 +55,8 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
     }
 
     public Task GiveUpListAsync(CancellationToken end) => MarkAsync(_marks with { HasGivenUpList = true }, end);
+
+    public Task NoteAnsweredAsync(bool isAnswered, CancellationToken end) => MarkAsync(_marks with { IsAnswered = isAnswered }, end);
 
     /// <summary>Begins to offer the next message that is set aside, if that is due. Call it only when the fate of all that was sent is known.</summary>
     public async Task<bool> TryOfferAsync(CancellationToken end)

@@ -84,6 +84,10 @@ public sealed class HubConnection
     public bool WantsAny(IReadOnlyList<string> patterns) => _hub.Subscriptions.Snapshot()
         .Select(static interest => Encoding.UTF8.GetString(interest.Subject)).Any(wanted => patterns.Any(pattern => Wildcards.Overlap(pattern, wanted)));
 
+    /// <summary>Whether the leaf may send a request, but the hub has no responder for it.</summary>
+    public bool LacksResponder(string subject) =>
+        Encoding.UTF8.GetBytes(subject) is var bytes && !IsForApi(bytes) && _hub.Subjects.Permit(bytes, queueGroup: default) && !WantsAny([subject]);
+
     /// <summary>Completes when the hub has read all that was sent so far, or when the connection has ended.</summary>
     public Task SettleAsync() => _hub.SettleAsync();
 
@@ -92,10 +96,13 @@ public sealed class HubConnection
         !_hub.TakesHeaders ? HubObstacle.NoHeaders
         : message.Headers.Length + message.Payload.Length > _hub.MaxPayloadBytes ? HubObstacle.TooLarge
         : _hub.PendingBytes > _hub.MaxPendingBytes ? HubObstacle.Congested
-        : _dispatcher.TryForward(_hub, message, isForApi: ServesApi && message.Subject.StartsWith("$JS.API."u8)) ? HubObstacle.None
+        : _dispatcher.TryForward(_hub, message, IsForApi(message.Subject)) ? HubObstacle.None
         : HubObstacle.Unwanted;
 
     public void Flush() => _dispatcher.Flush();
+
+    /// <summary>Whether the hub takes a request although it hides its interest.</summary>
+    private bool IsForApi(ReadOnlySpan<byte> subject) => ServesApi && subject.StartsWith("$JS.API."u8);
 }
 
 /// <summary>Why a message cannot be queued for a hub.</summary>
