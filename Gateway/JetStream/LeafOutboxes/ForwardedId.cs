@@ -23,8 +23,12 @@ internal static class ForwardedId
     {
         // A message that has come through another outbox has its publisher's id in that header already.
         var publishers = HeaderBlock.Find(message.Headers, PublishersHeader).IsEmpty ? HeaderBlock.Find(message.Headers, "Nats-Msg-Id"u8) : [];
-        byte[] added = [.. HeaderBlock.Line(PublishersHeader, publishers), .. Encoding.ASCII.GetBytes($"Nats-Msg-Id: {Of(outbox, message)}\r\n")];
-        return HeaderBlock.Rewrite(message.Headers, added.AsSpan(), "Nats-Msg-Id:", "Bayou-Forwarded:", "Nats-Expected-");
+        var block = HeaderBlock.Rewrite(
+            message.Headers, HeaderBlock.Line(PublishersHeader, publishers).AsSpan(), "Nats-Msg-Id:", "Bayou-Forwarded:", "Nats-Expected-").AsSpan();
+
+        // The id comes first, since nats-server 2.9 takes any earlier line that contains this name for it.
+        var start = block.IndexOf("\r\n"u8) + 2;
+        return [.. block[..start], .. Encoding.ASCII.GetBytes($"Nats-Msg-Id: {Of(outbox, message)}\r\n"), .. block[start..]];
     }
 
     /// <summary>Builds the headers of the copy for MQTT sessions. A nats-server stores it as it is, so none of them may instruct a stream.</summary>

@@ -4,6 +4,7 @@ using Bayou.Gateway.Protocol;
 using Bayou.Gateway.Settings;
 using Bayou.Grains.Interfaces.Streams;
 using Bayou.Grains.Shared.Headers;
+using Bayou.Records;
 using Bayou.Records.Jobs;
 
 namespace Bayou.Gateway.JetStream.LeafOutboxes;
@@ -48,7 +49,19 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// <summary>Messages that the hub may have without an ack were first sent after this time; null if that is not known.</summary>
     private long? _sentSince;
 
-    /// <summary>The values of these two fields for the messages that wait, while a probe has them. Unknown for the probe of an earlier forwarder.</summary>
+    /// <summary>
+    /// Whether the hub may have messages that no search has found. Its duplicate window is not enough, since on a slow line they take longer than that to
+    /// arrive again.
+    /// </summary>
+    private bool _isSearchDue;
+
+    /// <summary>Whether the hub had no interest in the first message at the last try. The stream that brings that interest may have the message.</summary>
+    private bool _lacksInterest;
+
+    /// <summary>
+    /// The values of <see cref="_lastSent"/> and <see cref="_sentSince"/> for the messages that wait, while a probe has them. Unknown for the probe of an
+    /// earlier forwarder.
+    /// </summary>
     private (ulong LastSent, long? SentSince) _beforeProbe;
 
     /// <summary>The first message for which the hub has had no stream, and since when; null once it has passed.</summary>
@@ -73,10 +86,10 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// <exception cref="IOException">The outbox has been deleted.</exception>
     public async Task RunAsync(HubConnection hub, CancellationToken end)
     {
-        _acks.Receiver = HubReceiver.Of(options, hub);
-        _needsList = !_acks.Receiver.IsNamed && hub.ServesApi;
         await using var subscription = await _connection.SubscribeAsync(_acks.Subjects, _acks.Take);
         await _queue.BeginAsync(end);
+        _acks.Receiver = HubReceiver.Of(options, hub, _queue);
+        _needsList = !_acks.Receiver.IsNamed && hub.ServesApi;
 
         // The hub has announced its interest by the time it answers.
         await hub.SettleAsync().WaitAsync(end);
@@ -86,17 +99,9 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         while (true)
         {
             var waiting = await _queue.ReadAsync(end);
-            var outcome = new Outcome(0, isInDoubt && waiting is [var first, ..] ? await NameReceiverAsync(new HubStreams(api), first, end) : null);
-            if (outcome.Problem is null && isInDoubt && CanAskHub && waiting is [{ Subject: var subject }, ..]
-                && await Absence.FollowAsync(hub, _acks.Receiver, new HubStreams(api), subject, end))
-            {
-                // An earlier search got no answers, and so has found nothing.
-                (_sentSince, _searchedTo) = (null, 0);
-                search.End();
-            }
-
-            outcome = outcome.Problem is null && isInDoubt && IsForgotten ? await SearchAsync(search, waiting, end) : outcome;
-            if (outcome is (0, null) && waiting is not [] && !(isInDoubt && IsForgotten))
+            var outcome = new Outcome(0, isInDoubt && waiting is [var first, ..] ? await PrepareTryAsync(hub, api, first, end) : null);
+            outcome = outcome.Problem is null && isInDoubt && NeedsSearch(waiting) ? await SearchAsync(hub, search, waiting, end) : outcome;
+            if (outcome is (0, null) && waiting is not [] && !(isInDoubt && NeedsSearch(waiting)))
             {
                 search.End();
                 waiting = isInDoubt ? await RemoveOvertakersAsync(hub, waiting, end) : waiting;
@@ -145,15 +150,44 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         }
     }
 
-    /// <summary>Whether the hub may have forgotten the ids of messages that it has stored, and can be asked for them.</summary>
-    private bool IsForgotten => CanAskHub && (_sentSince is not { } since || time.GetElapsedTime(since) > Remembered);
+    /// <summary>Whether the hub may have forgotten the ids of messages that it has stored.</summary>
+    private bool IsForgotten => _sentSince is not { } since || time.GetElapsedTime(since) > Remembered;
 
-    private HubAbsence Absence => field ??= new(_queue, options.Subjects);
+    private HubAbsence Absence => field ??= new(_queue, options.Subjects, time);
 
     private bool CanAskHub => _acks.Receiver.CanBeAsked;
 
     /// <summary>An owner who allows one message in flight asks for strict order.</summary>
     private bool IsStrict => options.MaxInFlight == 1;
+
+    private static string ExplainDoubt(IOException exception) => $"the hub does not say whether it has it: {exception.Message}";
+
+    /// <summary>A search for no messages asks nothing, and so settles the doubt at any hub.</summary>
+    private bool NeedsSearch(StoredMessage[] waiting) => CanAskHub && (_queue.IsAnswered || waiting is []) && (_isSearchDue || IsForgotten);
+
+    /// <summary>Finds out whose acks count, and whether a search is possible and due. Returns why the message has to wait.</summary>
+    private async Task<string?> PrepareTryAsync(HubConnection hub, RemoteApi api, StoredMessage first, CancellationToken end)
+    {
+        if (await NameReceiverAsync(new HubStreams(api), first, end) is { } problem)
+        {
+            return problem;
+        }
+
+        try
+        {
+            if (CanAskHub)
+            {
+                await Absence.AskAsync(api, first.Subject, end);
+            }
+        }
+        catch (IOException exception)
+        {
+            return ExplainDoubt(exception);
+        }
+
+        _isSearchDue |= IsForgotten || (_lacksInterest && hub.WantsAny([first.Subject]));
+        return null;
+    }
 
     /// <summary>Has a hub without a domain name its streams, again if one has answered that may be new. Returns why the hub does not.</summary>
     private async Task<string?> NameReceiverAsync(HubStreams streams, StoredMessage first, CancellationToken end)
@@ -241,6 +275,13 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
             _acks.Listed.Clear();
         }
 
+        if (CanAskHub && _acks.Receiver.Domain is { } domain && aside.Count < messages.Length)
+        {
+            var taken = options.Subjects.Except(_queue.Taken, StringComparer.Ordinal)
+                .Where(pattern => Array.Exists(messages, message => !aside.ContainsKey(message.Sequence) && Wildcards.Overlap(pattern, message.Subject)));
+            await _queue.NoteTakenAsync(domain, [.. taken], end);
+        }
+
         var wasAside = _queue.IsOffering;
         await _queue.FinishAsync(messages, aside, end);
         _unwanted = _unwanted is { } unwanted && _acks.IsStored(unwanted.Sequence) ? null : _unwanted;
@@ -262,9 +303,9 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// Looks for all messages that may have been sent, since the hub may have refused one and stored the next. Counts the first ones that it has. Stops after a
     /// second, so that they are removed before the connection breaks again.
     /// </summary>
-    private async Task<Outcome> SearchAsync(HubSearch search, StoredMessage[] waiting, CancellationToken end)
+    private async Task<Outcome> SearchAsync(HubConnection hub, HubSearch search, StoredMessage[] waiting, CancellationToken end)
     {
-        var (begun, problem, isOver) = (time.GetTimestamp(), default(string), true);
+        var (begun, failure, isOver) = (time.GetTimestamp(), default(IOException), true);
         try
         {
             // They may have been sent under other settings.
@@ -292,16 +333,20 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
                     break;
                 }
             }
-
-            (_sentSince, _searchedTo) = isOver ? (time.GetTimestamp(), 0) : (_sentSince, _searchedTo);
         }
         catch (IOException exception)
         {
-            problem = $"the hub does not say whether it has it: {exception.Message}";
+            (failure, isOver) = (exception, false);
+        }
+
+        var isUnanswered = failure is UnansweredException || (failure is not null && Absence.IsAway(hub, _acks.Receiver));
+        if (await Absence.GivesUpAsync(hub, isUnanswered, end) || isOver)
+        {
+            (_sentSince, _searchedTo, _isSearchDue, _lacksInterest, failure) = (time.GetTimestamp(), 0, false, false, null);
         }
 
         var count = waiting.TakeWhile(message => _acks.IsStored(message.Sequence)).Count();
-        return new Outcome(count, count < waiting.Length ? problem : null);
+        return new Outcome(count, count < waiting.Length && failure is not null ? ExplainDoubt(failure) : null);
     }
 
     /// <summary>Sends a burst, and finds out what has become of its first messages.</summary>
@@ -322,12 +367,17 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
             unsent[message.Sequence] = obstacle;
             if (!SetsAside(obstacle))
             {
+                _lacksInterest = !hub.WantsAny([message.Subject]);
                 break;
             }
         }
 
+        // The connection may end before any answer.
+        (var wasDue, _isSearchDue) = (_isSearchDue, true);
         hub.Flush();
         await AwaitAnswersAsync(hub, sent, end);
+        _isSearchDue = (wasDue && !sent.Exists(_acks.IsStored))
+            || sent.Exists(sequence => !_acks.IsStored(sequence) && _acks.FindRefusal(sequence) is not { IsInDoubt: false });
         foreach (var message in burst.Where(message => _acks.IsStored(message.Sequence)))
         {
             _refused.NoteStored(message);
@@ -351,11 +401,13 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
     /// <summary>
     /// Whether the stream that has stored a message may be in another account of a hub without a domain, and so be missing from its list. That is assumed once
-    /// the hub has had no stream for it for a while, and the list is then given up. It is not assumed if a stream that has acknowledged is gone.
+    /// the hub has had no stream for it for a while, and the list is then given up. It is not assumed if a stream that has acknowledged is gone,
+    /// or has had the forwarded subject.
     /// </summary>
     private async Task<bool> MayBeImportedAsync(HubStreams streams, StoredMessage message, CancellationToken end)
     {
-        if (_queue.IsProbing || !_acks.IsStoredByUnlisted(message.Sequence) || await streams.TakeAnyAsync([message.Subject], end) is not false
+        if (_queue.IsProbing || !_acks.IsStoredByUnlisted(message.Sequence) || Array.Exists(_queue.Taken, taken => Wildcards.Overlap(taken, message.Subject))
+            || await streams.TakeAnyAsync([message.Subject], end) is not false
             || (_queue.Listed is not [] && !await streams.IncludeAsync(_queue.Listed, end)))
         {
             return false;

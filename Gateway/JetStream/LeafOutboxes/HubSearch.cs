@@ -29,7 +29,7 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
     {
         var (begun, count) = (api.Time.GetTimestamp(), _lookupCount);
         var lookups = messages.Where(message => !Knows(message)).Select(static message => message.Subject).Distinct(StringComparer.Ordinal).Take(count)
-            .ToDictionary(static subject => subject, subject => LookUpAsync(subject, end), StringComparer.Ordinal);
+            .ToDictionary(static subject => subject, subject => LookUpAsync(ToFilter(subject), end), StringComparer.Ordinal);
         _lookupCount = 1;
         await ((Task)Task.WhenAll(lookups.Values)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var (subject, lookup) in lookups.OrderBy(static one => !one.Value.IsCompletedSuccessfully))
@@ -98,6 +98,10 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
 
         return false;
     }
+
+    /// <summary>A request cannot name a token that is not UTF-8, so a wildcard stands in for it.</summary>
+    private static string ToFilter(string subject) =>
+        string.Join('.', subject.Split('.').Select(static token => token.Contains('\uFFFD', StringComparison.Ordinal) ? "*" : token));
 
     private async Task<(string? Stream, string Subject, StoredId? Last)> LookUpAsync(string subject, CancellationToken end)
     {

@@ -40,6 +40,12 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
     /// <inheritdoc cref="OutboxMarks.IsAnswered"/>
     public bool IsAnswered => _marks.IsAnswered;
 
+    /// <inheritdoc cref="OutboxMarks.Domain"/>
+    public string? Domain => _marks.Domain;
+
+    /// <inheritdoc cref="OutboxMarks.Taken"/>
+    public string[] Taken => _marks.Taken;
+
     /// <summary>Reads the marks, which another server may have changed.</summary>
     public async Task BeginAsync(CancellationToken end)
     {
@@ -53,6 +59,10 @@ internal sealed class OutboxQueue(Outbox outbox, TimeProvider time)
         var listed = streams.All(Listed.Contains) ? Listed : [.. Listed.Intersect(present, StringComparer.Ordinal).Union(streams, StringComparer.Ordinal)];
         return MarkAsync(_marks with { Listed = listed, HasGivenUpList = false }, end);
     }
+
+    /// <summary>Notes that a stream that is known for the hub's has acknowledged, and the forwarded subjects that are new among <see cref="Taken"/>.</summary>
+    public Task NoteTakenAsync(string domain, string[] subjects, CancellationToken end) =>
+        MarkAsync(_marks with { Domain = domain, Taken = subjects is [] ? Taken : [.. Taken, .. subjects] }, end);
 
     public Task GiveUpListAsync(CancellationToken end) => MarkAsync(_marks with { HasGivenUpList = true }, end);
 

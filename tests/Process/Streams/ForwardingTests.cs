@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Bayou.TestKit;
 using Bayou.TestKit.Nats;
 using Xunit;
@@ -7,7 +6,7 @@ using static Bayou.ProcessTests.Streams.ConfiguredServers;
 namespace Bayou.ProcessTests.Streams;
 
 /// <summary>Store and forward: a shop keeps its sales until a stream of its hub has them.</summary>
-public sealed class ForwardingTests : IAsyncDisposable
+public sealed partial class ForwardingTests : IAsyncDisposable
 {
     private const string Outbox = "$FORWARD";
     private const string Forward = "forward { subjects: \"SALES.>\" }";
@@ -508,8 +507,10 @@ public sealed class ForwardingTests : IAsyncDisposable
         await ExpectAsync(centre, till, 6);
     }
 
-    [Fact, Trait("Stage", "long")]
-    public async Task Another_leaf_does_not_stand_in_for_a_stream_that_a_hub_without_a_domain_has_lost_even_after_a_restart()
+    [Theory, Trait("Stage", "long")]
+    [InlineData("STREAM.DELETE.A", "")]
+    [InlineData("STREAM.UPDATE.A", """{"name":"A","subjects":["SAELS.a"]}""")]
+    public async Task Another_leaf_does_not_stand_in_for_a_stream_that_a_hub_without_a_domain_has_lost_even_after_a_restart(string request, string body)
     {
         var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer, AccountOf(), domain: ""), "centre");
         await centre.Connection.AskJetStreamAsync("STREAM.CREATE.A", """{"name":"A","subjects":["SALES.a"]}""");
@@ -523,7 +524,7 @@ public sealed class ForwardingTests : IAsyncDisposable
         await UntilAsync(() => CountAsync(till, Outbox), static count => count == 0);
 
         // The stream that has acknowledged last stays.
-        await centre.Connection.AskJetStreamAsync("STREAM.DELETE.A");
+        await centre.Connection.AskJetStreamAsync(request, body);
         shop = await KillAndRestartAsync(shop);
         till = await _servers.ConnectAsync(shop);
         await till.PublishAsync("SALES.a", "2");
@@ -642,35 +643,6 @@ public sealed class ForwardingTests : IAsyncDisposable
         await ExpectAsync(centre, await _servers.ConnectAsync(await _servers.RestartAsync(shop)), 200);
     }
 
-    [Fact, Trait("Stage", "extended")]
-    public async Task Messages_whose_acks_were_lost_are_not_stored_again_by_a_domain_behind_the_hub_that_comes_back_late()
-    {
-        var port = FreePort.Find();
-        using var wire = new Wire(port);
-        var (far, till) = await LoseAcksOfFarDomainAsync(port, wire);
-
-        await ExpectAsync(await _servers.ConnectAsync(await _servers.RestartAsync(far), "centre"), till, 20);
-    }
-
-    [Fact, Trait("Stage", "long")]
-    public async Task Messages_wait_ten_minutes_for_a_domain_that_can_no_longer_be_asked()
-    {
-        var port = FreePort.Find();
-        using var wire = new Wire(port);
-        var (far, till) = await LoseAcksOfFarDomainAsync(port, wire);
-        await File.WriteAllTextAsync(
-            far.Launch.ConfigurationFile!,
-            (await File.ReadAllTextAsync(far.Launch.ConfigurationFile!, TestContext.Current.CancellationToken))
-                .Replace("publish: [\">\"]", "publish: [\"SALES.>\"]", StringComparison.Ordinal),
-            TestContext.Current.CancellationToken);
-        var watch = Stopwatch.StartNew();
-        var centre = await _servers.ConnectAsync(await _servers.RestartAsync(far), "centre");
-
-        Assert.NotNull(await centre.Connection.Subscribe("SALES.>").NextOrNullAsync(TimeSpan.FromMinutes(20)));
-        Assert.True(watch.Elapsed >= TimeSpan.FromMinutes(9), $"It took {watch.Elapsed}.");
-        await UntilAsync(() => CountAsync(till, Outbox), static waiting => waiting == 0);
-    }
-
     /// <summary>An account at the hub, with a user for the test and one for the shop.</summary>
     private static string AccountOf(string limits = "max_connections: 10", string publish = "\">\"") => $$"""
         accounts { A { jetstream: enabled, limits { {{limits}} }, users: [
@@ -732,30 +704,6 @@ public sealed class ForwardingTests : IAsyncDisposable
     {
         await server.KillAsync();
         return await _servers.RestartAsync(server);
-    }
-
-    /// <summary>Has a server behind the hub store messages whose acks are lost, and stops it. The shop starts again, and finds only the hub.</summary>
-    private async Task<(ServerProcess Far, StreamClient Till)> LoseAcksOfFarDomainAsync(int port, Wire wire)
-    {
-        var far = await StartHubAsync(NatsServer, AccountOf());
-        await _servers.StartAsync(NatsServer, $"leafnodes {{ listen: \"127.0.0.1:{port}\", remotes: [ {{ url: {LoginAt(_port)} }} ] }}", "domain: depot");
-        var centre = await _servers.ConnectAsync(far, "centre");
-        await centre.CreateAsync("SALES");
-        var shop = await StartShopAsync(wire.Url, "forward { subjects: \"SALES.>\", domain: centre }");
-        var till = await _servers.ConnectAsync(shop);
-        await SellAsync(till, 1, 10);
-        await ExpectAsync(centre, till, 10);
-        await centre.PutCopyAsync("SALES", "\"subjects\":[\"SALES.>\"],\"duplicate_window\":100000000,", "UPDATE");
-        wire.LosesAnswers = true;
-        await SellAsync(till, 11, 10);
-        await UntilAsync(() => CountAsync(centre, "SALES"), static count => count > 10);
-        await shop.KillAsync();
-        await far.StopAsync();
-        wire.Cut();
-        wire.LosesAnswers = false;
-        shop = await _servers.RestartAsync(shop);
-        await shop.WaitForLogAsync($"message 11 of {Outbox} waits");
-        return (far, await _servers.ConnectAsync(shop));
     }
 
     /// <summary>The hub forgets ids within the time of a restart.</summary>

@@ -121,8 +121,16 @@ internal sealed class Truck
         ? _hub.CheckRestoredAsync(backup, _outbox, _waiting.InBackup(backup), message => _hub.HasComeAfter(message, backup.EndedAt))
         : Task.CompletedTask;
 
-    private Task<bool> EmptiesAsync() =>
-        World.EventuallyAsync(async () => (long?)(await _owner.CallAsync($"STREAM.INFO.{_outbox}"))["state"]?["messages"] == 0);
+    /// <summary>Waits for as long as messages leave. With one in flight on a long line, those of a long outage take minutes.</summary>
+    private async Task EmptiesAsync()
+    {
+        for (long count = long.MaxValue, before = 0; count > 0 && count != before;)
+        {
+            before = count;
+            await World.EventuallyAsync(
+                async () => (count = (long?)(await _owner.CallAsync($"STREAM.INFO.{_outbox}"))["state"]?["messages"] ?? count) == 0);
+        }
+    }
 
     private async Task<List<Message>> ReadWaitingAsync() => [.. (await _owner.ReadAsync(_outbox)).Select(one => Ledger.Find(one.Payload)).OfType<Message>()];
 
