@@ -401,8 +401,8 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
     /// <summary>
     /// Whether the stream that has stored a message may be in another account of a hub without a domain, and so be missing from its list. That is assumed once
-    /// the hub has had no stream for it for a while, and the list is then given up. It is not assumed if a stream that has acknowledged is gone,
-    /// or has had the forwarded subject.
+    /// the hub has had no stream for it for a while, and the list is then given up. It is not assumed if a stream that has acknowledged is gone, or has
+    /// had the forwarded subject.
     /// </summary>
     private async Task<bool> MayBeImportedAsync(HubStreams streams, StoredMessage message, CancellationToken end)
     {

@@ -20,7 +20,7 @@ public interface IPublisher
     /// <summary>The subjects that a client may use; null if it may use all, and for another server, which has checked its clients itself.</summary>
     IPublishRights? Rights { get; }
 
-    /// <summary>The rights for the channel that a request of NATS Streaming names. A leaf has those of its login, since it may not check them.</summary>
+    /// <summary>The rights for the channel that a request of NATS Streaming names. A leaf is held to those of its login at the hub.</summary>
     IPublishRights? StreamingRights => Rights;
 
     /// <summary>Slows the publisher down; null if it speaks for many clients, who must not wait for one of them.</summary>

@@ -56,7 +56,7 @@ public sealed partial class ConstantTimeTests
         ["waits for what crosses a slow connection"] = """
             Forwarder.AckWait Forwarder.LongestSearch Forwarder.Pause Forwarder.UnwantedTime HubMessages.DeliveryTime HubSearch.Quick ListExchange.ListTimeout
             HubRequests.LateTime OtherHomes.Timeout OutboxQueue.OfferPause RefusedMessages.Patience RefusedMessages.ProbePause RefusedMessages.RoundTime
-            DeletedCopyJob.LongestWait RivalStreams.SilenceTime
+            DeletedCopyJob.LongestWait RivalStreams.SilenceTime HubAbsence.Limit HubAbsence.LongestStep
             """,
         ["no call between servers"] = """
             AccountCopies.Pause AccountStreams.ViewLife BackupMoment.AbsenceCheckInterval BackupPins.CheckInterval ChannelCensus.LongestRest

@@ -62,7 +62,10 @@ public sealed class ForwardWorkload(World world) : Workload(world)
     }
 
     public override Task RunAsync() => Task.WhenAll(
-        [_hub.WatchAsync(), MakeRoomAsync(), .. _trucks.Select(static truck => truck.RunAsync()), new LostAcks(this, _trucks[0].Site, _hub.Owner.Nats).RunAsync()]);
+    [
+        _hub.WatchAsync(), MakeRoomAsync(), .. _trucks.Select(static truck => truck.RunAsync()),
+        new LostAcks(this, _trucks[0].Site, _hub.Owner.Nats).RunAsync(),
+    ]);
 
     public override async Task SettleAsync()
     {

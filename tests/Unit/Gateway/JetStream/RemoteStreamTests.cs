@@ -100,7 +100,7 @@ public sealed class RemoteStreamTests
     {
         var headers = "NATS/1.0\r\nNats-Msg-Id: own\r\nBayou-Forwarded: abc.1.9\r\nNats-Expected-Last-Sequence: 4\r\n\r\n"u8.ToArray();
         Assert.Equal(
-            "NATS/1.0\r\nBayou-Publisher-Msg-Id: own\r\nNats-Msg-Id: abc.5.9\r\n\r\n",
+            "NATS/1.0\r\nNats-Msg-Id: abc.5.9\r\nBayou-Publisher-Msg-Id: own\r\n\r\n",
             Encoding.ASCII.GetString(ForwardedId.Add(Outbox, Message(5) with { Headers = headers })));
     }
 
