@@ -95,7 +95,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         await hub.SettleAsync().WaitAsync(end);
         var requests = new HubRequests(_connection, hub, time, () => Absence.IsAway(hub, _acks.Receiver));
         await using var api = new RemoteApi(requests, _acks.Receiver.Api, "_INBOX", time) { IsBusyAsync = requests.IsBusyAsync };
-        var (search, length, isInDoubt) = (new HubSearch(api, outbox.Created), 1, true);
+        var (search, length, isInDoubt) = (new HubSearch(api, outbox.Created, options.HubStream), 1, true);
         while (true)
         {
             var waiting = await _queue.ReadAsync(end);
@@ -162,12 +162,17 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
 
     private static string ExplainDoubt(IOException exception) => $"the hub does not say whether it has it: {exception.Message}";
 
+    /// <summary>Whether a stream of the hub has had messages under the same entry of the forwarded subjects.</summary>
+    private bool IsTaken(StoredMessage message) => _queue.Taken.Any(taken => Wildcards.Overlap(taken, message.Subject));
+
     /// <summary>A search for no messages asks nothing, and so settles the doubt at any hub.</summary>
     private bool NeedsSearch(StoredMessage[] waiting) => CanAskHub && (_queue.IsAnswered || waiting is []) && (_isSearchDue || IsForgotten);
 
     /// <summary>Finds out whose acks count, and whether a search is possible and due. Returns why the message has to wait.</summary>
     private async Task<string?> PrepareTryAsync(HubConnection hub, RemoteApi api, StoredMessage first, CancellationToken end)
     {
+        // The list may have been given up for other subjects, and this one's stream may be a new one.
+        _needsList |= hub.ServesApi && !_acks.Receiver.IsNamed && IsTaken(first);
         if (await NameReceiverAsync(new HubStreams(api), first, end) is { } problem)
         {
             return problem;
@@ -275,11 +280,11 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
             _acks.Listed.Clear();
         }
 
-        if (CanAskHub && _acks.Receiver.Domain is { } domain && aside.Count < messages.Length)
+        if (_acks.Receiver is { IsNamed: true, Domain: { } domain } && aside.Count < messages.Length)
         {
             var taken = options.Subjects.Except(_queue.Taken, StringComparer.Ordinal)
                 .Where(pattern => Array.Exists(messages, message => !aside.ContainsKey(message.Sequence) && Wildcards.Overlap(pattern, message.Subject)));
-            await _queue.NoteTakenAsync(domain, [.. taken], end);
+            await _queue.NoteTakenAsync(domain, CanAskHub ? [.. taken] : [], end);
         }
 
         var wasAside = _queue.IsOffering;
@@ -406,7 +411,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
     /// </summary>
     private async Task<bool> MayBeImportedAsync(HubStreams streams, StoredMessage message, CancellationToken end)
     {
-        if (_queue.IsProbing || !_acks.IsStoredByUnlisted(message.Sequence) || Array.Exists(_queue.Taken, taken => Wildcards.Overlap(taken, message.Subject))
+        if (_queue.IsProbing || !_acks.IsStoredByUnlisted(message.Sequence) || IsTaken(message)
             || await streams.TakeAnyAsync([message.Subject], end) is not false
             || (_queue.Listed is not [] && !await streams.IncludeAsync(_queue.Listed, end)))
         {
@@ -443,7 +448,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
         var obstacle = _acks.IsStored(message.Sequence) ? HubObstacle.None : hub.Send(new PublishedMessage
         {
             Subject = message.EncodeSubject(),
-            ReplyTo = _acks.Expect(message.Sequence, message.Subject),
+            ReplyTo = _acks.Expect(message.Sequence, message.Subject, !_acks.Receiver.IsNamed && IsTaken(message) ? _queue.Listed : null),
             Headers = ForwardedId.Add(outbox.Created, message),
             Payload = message.Payload,
         });
@@ -452,6 +457,7 @@ internal sealed class Forwarder(Outbox outbox, ForwardOptions options, TimeProvi
             HubObstacle.None => null,
             HubObstacle.NoHeaders => new("the hub takes no headers", IsLasting: false),
             HubObstacle.TooLarge => new("it is larger than the hub's max_payload", IsLasting: true),
+            HubObstacle.LongSubject => new("its subject is too long for a leaf connection", IsLasting: true),
             HubObstacle.Congested => new("the connection is congested", IsLasting: false),
             _ => new("the hub has no stream for its subject, or does not permit it", StaysUnwanted(message, wantsOthers.Value)),
         };

@@ -20,6 +20,9 @@ internal sealed class HubAcks(TimeProvider time)
     /// <summary>The messages that were sent, each with the last ack of a stream that is not the receiver.</summary>
     private readonly Dictionary<ulong, RemotePubAck?> _sent = [];
 
+    /// <summary>The messages whose streams are known although <see cref="Receiver"/> names none.</summary>
+    private readonly Dictionary<ulong, HubReceiver> _narrowed = [];
+
     public HubReceiver Receiver { get; set; } = new(Domain: null, Stream: null);
 
     /// <summary>Is set whenever a stream that is not the receiver answers a message that waits.</summary>
@@ -31,9 +34,16 @@ internal sealed class HubAcks(TimeProvider time)
     public string Subjects => _inbox + "*";
 
     /// <summary>Notes that a message is sent, and returns the subject for its answer.</summary>
-    public byte[] Expect(ulong sequence, string subject)
+    /// <param name="sequence">The message.</param>
+    /// <param name="subject">Its subject.</param>
+    /// <param name="known">The hub's streams that have had such messages; null if none has. They count where the receiver is not named.</param>
+    public byte[] Expect(ulong sequence, string subject, string[]? known)
     {
-        if (!Receiver.IsNamed)
+        if (!Receiver.IsNamed && known is not null)
+        {
+            _narrowed[sequence] = Receiver with { Listed = known };
+        }
+        else if (!Receiver.IsNamed)
         {
             _rivals.Expect(sequence, subject);
         }
@@ -63,7 +73,7 @@ internal sealed class HubAcks(TimeProvider time)
     /// <summary>Notes that no further answer to these messages comes.</summary>
     public void Conclude(IEnumerable<ulong> sequences)
     {
-        foreach (var sequence in sequences.Where(sequence => !Receiver.IsNamed && !IsStored(sequence)))
+        foreach (var sequence in sequences.Where(sequence => !ReceiverOf(sequence).IsNamed && !IsStored(sequence)))
         {
             _rivals.Conclude(sequence);
             if (_rivals.HaveStored(sequence))
@@ -93,7 +103,7 @@ internal sealed class HubAcks(TimeProvider time)
         while (_arrived.Reader.TryRead(out var answer))
         {
             hasRead = true;
-            if (!Receiver.IsNamed)
+            if (!ReceiverOf(answer.Sequence).IsNamed)
             {
                 _rivals.Note(answer.Sequence, answer.Ack, Receiver.MayHaveSent(answer.Ack));
             }
@@ -124,16 +134,19 @@ internal sealed class HubAcks(TimeProvider time)
         {
             _sent.Remove(sequence);
             _answers.Remove(sequence);
+            _narrowed.Remove(sequence);
         }
     }
 
-    private string DescribeRival(ulong sequence) => !Receiver.IsNamed && _rivals.FindHolder(sequence) is { } stream
+    private HubReceiver ReceiverOf(ulong sequence) => Receiver.IsNamed ? Receiver : _narrowed.GetValueOrDefault(sequence, Receiver);
+
+    private string DescribeRival(ulong sequence) => !ReceiverOf(sequence).IsNamed && _rivals.FindHolder(sequence) is { } stream
         ? $"; {stream} has it, but may be a stream of another leaf, so forward should name the hub's stream"
         : "";
 
     private void Note(ulong sequence, RemotePubAck ack)
     {
-        if (!Receiver.MayHaveSent(ack))
+        if (!ReceiverOf(sequence).MayHaveSent(ack))
         {
             HasHeardStranger = true;
             _sent[sequence] = ack.Error is null && _sent[sequence] is not { Domain: null or "" } ? ack : _sent[sequence];
@@ -145,7 +158,7 @@ internal sealed class HubAcks(TimeProvider time)
                 Listed.Add(ack.Stream!);
             }
 
-            if (Receiver.IsNamed || _rivals.HaveStored(sequence))
+            if (ReceiverOf(sequence).IsNamed || _rivals.HaveStored(sequence))
             {
                 _answers[sequence] = null;
             }

@@ -22,13 +22,13 @@ internal sealed record HubReceiver(string? Domain, string? Stream)
     public string Api => Domain is { Length: > 0 } ? DomainSubjects.ApiOf(Domain) : "$JS.API";
 
     /// <summary>
-    /// A hub without JetStream only passes messages on, so its greeting does not say where they are stored. The receiver then stays the one that has
+    /// A hub without JetStream only passes messages on, so its greeting does not say where they are stored. The domain then stays the one that has
     /// acknowledged before, unless the settings name one: the hub may lack its JetStream by mistake.
     /// </summary>
     public static HubReceiver Of(ForwardOptions options, HubConnection hub, OutboxQueue queue) =>
-        options.HubDomain is not null || hub.Domain.Length > 0 || hub.HasJetStream ? new(options.HubDomain ?? hub.Domain, options.HubStream)
-        : options.HubStream is not null ? new(Domain: null, options.HubStream)
-        : new(queue.Domain, Stream: null) { Listed = queue.Domain is "" ? queue.Listed : null };
+        options.HubDomain is not null || hub.Domain.Length > 0 || hub.HasJetStream
+            ? new(options.HubDomain ?? hub.Domain, options.HubStream)
+            : new(queue.Domain, options.HubStream) { Listed = queue.Domain is "" && options.HubStream is null ? queue.Listed : null };
 
     /// <summary>Whether an answer may be the receiver's. A refusal names no domain.</summary>
     public bool MayHaveSent(RemotePubAck ack) =>

@@ -7,7 +7,10 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// Looks in the hub's streams for messages whose acks were lost. A stream forgets ids after its duplicate window, and an outage may be longer. On a subject
 /// that one site has to itself the ids ascend, so a message is found by bisection. It may be missed among those of other sites, but never mistaken.
 /// </summary>
-internal sealed class HubSearch(RemoteApi api, long outbox)
+/// <param name="api">The hub's JetStream.</param>
+/// <param name="outbox">The time at which the outbox was created, which is part of the ids.</param>
+/// <param name="receiver">The only stream that counts; null for any.</param>
+internal sealed class HubSearch(RemoteApi api, long outbox, string? receiver = null)
 {
     private const int MaxLookups = 32;
 
@@ -105,7 +108,8 @@ internal sealed class HubSearch(RemoteApi api, long outbox)
 
     private async Task<(string? Stream, string Subject, StoredId? Last)> LookUpAsync(string subject, CancellationToken end)
     {
-        if (await _messages.ListStreamsAsync(subject, end) is not [var stream, ..])
+        var names = await _messages.ListStreamsAsync(subject, end);
+        if (names?.FirstOrDefault(name => receiver is null || name == receiver) is not { } stream)
         {
             return (null, subject, null);
         }

@@ -71,6 +71,14 @@ internal sealed class Outbox(JetStreamApi api, StreamSettings stream, OutboxServ
             refusal = !ApiJson.TryRead<RemoteStream>(answer, out var read) ? "its request got no answer"
                 : read.Error is { } error ? $"{error.Description} ({error.ErrorCode})"
                 : refusal;
+
+            // Two outboxes that exchange subjects would each wait for the other to let go.
+            if (known is not null && read?.Error?.ErrorCode == ApiErrors.StreamSubjectOverlap.ErrorCode
+                && known.Subjects.Where(one => subjects.Any(other => Wildcards.Overlap(one, other))).ToList() is [_, ..] staying
+                && staying.Count < known.Subjects.Count)
+            {
+                await api.RequestAsync(request, ApiJson.Write(known with { Subjects = [.. staying] }));
+            }
         }
 
         return known is null && refusal is not null

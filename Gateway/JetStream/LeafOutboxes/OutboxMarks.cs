@@ -9,7 +9,7 @@ namespace Bayou.Gateway.JetStream.LeafOutboxes;
 /// <param name="HasGivenUpList">Whether the forwarder has waited in vain for that list, or for a stream in it, since the last such ack.</param>
 /// <param name="IsAnswered">Whether the hub is known to answer the leaf's requests.</param>
 /// <param name="Domain">The domain of the last stream that has acknowledged and was known for the hub's; empty for none, and null before that.</param>
-/// <param name="Taken">The forwarded subjects, as the settings had them, for which such a stream has acknowledged.</param>
+/// <param name="Taken">The forwarded subjects, as the settings had them, for which a stream that can be asked has acknowledged.</param>
 internal readonly record struct OutboxMarks(ulong AsideTo, ulong Offered, string[] Listed, bool HasGivenUpList, bool IsAnswered, string? Domain, string[] Taken)
 {
     private const string AsideKey = "\naside to";

@@ -24,16 +24,20 @@ internal sealed class OutboxOwners(IReadOnlyList<LeafRemote> remotes, string acc
     public ForwardOptions? FindOwner(StreamConfig outbox) =>
         Array.Find(_forwards, forward => forward.Stream == NoteIn(outbox)) ?? Array.Find(_forwards, forward => forward.Stream == outbox.Name);
 
-    /// <summary>The name of the stream for a <c>forward</c>, which may not exist yet.</summary>
-    /// <exception cref="IOException">Another remote has kept the stream of that name.</exception>
+    /// <summary>The name of the stream for a <c>forward</c>, which may not exist yet. It gets a number if another remote has kept the usual one.</summary>
     public string Choose(ForwardOptions forward, IReadOnlyList<StreamConfig> outboxes)
     {
-        var homeless = _forwards.Where(one => !outboxes.Any(outbox => FindOwner(outbox)?.Stream == one.Stream)).ToList();
-        var chosen = outboxes.Where(outbox => (FindOwner(outbox) ?? homeless.Find(one => Overlap(one, outbox)))?.Stream == forward.Stream)
-            .Select(static outbox => outbox.Name).OrderBy(name => name != forward.Stream).ThenBy(static name => name, StringComparer.Ordinal).FirstOrDefault();
-        return chosen ?? (outboxes.Any(outbox => outbox.Name == forward.Stream)
-            ? throw new IOException("it is the outbox of another remote, so this forward needs another name")
-            : forward.Stream);
+        var unmatched = _forwards.Where(one => !outboxes.Any(outbox => FindOwner(outbox)?.Stream == one.Stream && Overlap(one, outbox))).ToList();
+        var homeless = unmatched.FindAll(one => !outboxes.Any(outbox => FindHeir(outbox)?.Stream == one.Stream));
+        var kept = outboxes.Where(outbox => (FindHeir(outbox) ?? homeless.Find(one => Overlap(one, outbox)))?.Stream == forward.Stream)
+            .OrderBy(outbox => !Overlap(forward, outbox)).ThenBy(outbox => outbox.Name != forward.Stream)
+            .ThenBy(static outbox => outbox.Name, StringComparer.Ordinal).FirstOrDefault();
+        return kept?.Name ?? Enumerable.Range(2, outboxes.Count).Select(number => $"{forward.Stream}_{number}").Prepend(forward.Stream)
+            .First(name => !outboxes.Any(outbox => outbox.Name == name));
+
+        // An owner with none of the subjects gives way to a forward that has them, or the messages that wait would go to the wrong hub.
+        ForwardOptions? FindHeir(StreamConfig outbox) =>
+            FindOwner(outbox) is not { } owner ? null : Overlap(owner, outbox) ? owner : unmatched.Find(one => Overlap(one, outbox)) ?? owner;
     }
 
     private static bool Overlap(ForwardOptions forward, StreamConfig outbox) =>

@@ -35,7 +35,7 @@ internal sealed class OutboxRetirement(CurrentSettings settings, string account)
             return outbox.Subjects.Except(owner.Subjects, StringComparer.Ordinal).Any() ? [.. owner.Subjects.Select(Encoding.UTF8.GetBytes)] : null;
         }
 
-        var sendsDirectly = remotes.Any(remote => remote.Account == account && remote is { Forward: null, IsDisabled: false });
+        var sendsDirectly = remotes.Any(remote => remote.Account == account && !remote.IsDisabled);
         return sendsDirectly && !owners.MayOwn(outbox) ? [] : null;
     }
 

@@ -112,17 +112,17 @@ public sealed partial class ForwardingTests
         await ExpectAsync(centre, await _servers.ConnectAsync(await _servers.RestartAsync(shop)), 2);
     }
 
-    [Theory, InlineData("domain: centre"), InlineData(""), Trait("Stage", "extended")]
-    public async Task Another_leaf_does_not_stand_in_for_a_hub_that_is_started_without_its_JetStream(string domain)
+    [Theory, InlineData("domain: centre", ""), InlineData("", ""), InlineData("domain: centre", ", stream: SALES"), Trait("Stage", "extended")]
+    public async Task Another_leaf_does_not_stand_in_for_a_hub_that_is_started_without_its_JetStream(string domain, string keys)
     {
         using var wire = new Wire(_port);
         var hub = await StartHubAsync(NatsServer, AccountOf(), domain);
-        var (_, shop, till) = await SellFirstAsync(hub, wire);
+        var (_, shop, till) = await SellFirstAsync(hub, wire, keys);
         await hub.StopAsync();
         await EditAsync(hub, "jetstream {", "# jetstream {");
         await EditAsync(hub, "jetstream: enabled,", "");
         await _servers.RestartAsync(hub);
-        var depot = await StartDepotAsync("\"max_msgs\":1");
+        var depot = await StartDepotAsync("\"max_msgs\":1", stream: keys.Length > 0 ? "SALES" : "LAST");
         await SettleAsync(till, depot);
 
         await SellAsync(till, 2, 1);

@@ -376,8 +376,8 @@ public sealed partial class ForwardingTests : IAsyncDisposable
         await shop.WaitForPageAsync("/healthz?details=true", static page => !page.TryGetProperty("standing_jobs", out _));
     }
 
-    [Fact, Trait("Stage", "extended")]
-    public async Task An_outbox_stores_nothing_while_its_remote_lacks_forward()
+    [Theory, InlineData("no_randomize: true"), InlineData("forward { subjects: \"LOGS.>\", name: logs }"), Trait("Stage", "extended")]
+    public async Task An_outbox_stores_nothing_while_its_remote_lacks_its_forward(string instead)
     {
         var centre = await _servers.ConnectAsync(await StartHubAsync(NatsServer));
         await centre.CreateAsync("SALES");
@@ -385,7 +385,7 @@ public sealed partial class ForwardingTests : IAsyncDisposable
         var till = await _servers.ConnectAsync(shop);
         await SellAsync(till, 1, 1);
         await ExpectAsync(centre, till, 1);
-        await Task.WhenAll(shop.WaitForNewLogAsync("Leafnode connection created"), ReloadAsync(shop, Forward, "no_randomize: true"));
+        await Task.WhenAll(shop.WaitForNewLogAsync("Leafnode connection created"), ReloadAsync(shop, Forward, instead));
         await SettleAsync(till, centre);
         await SettleAsync(centre, till);
 
@@ -393,7 +393,7 @@ public sealed partial class ForwardingTests : IAsyncDisposable
         await UntilAsync(() => CountAsync(centre, "SALES"), static count => count == 2);
         await centre.PublishAsync("SALES.a", "3");
         await SettleAsync(centre, till);
-        await ReloadAsync(shop, "no_randomize: true", Forward);
+        await ReloadAsync(shop, instead, Forward);
         await SellAsync(till, 4, 1);
 
         await ExpectAsync(centre, till, 4);
@@ -688,12 +688,12 @@ public sealed partial class ForwardingTests : IAsyncDisposable
     private Task<ServerProcess> StartHubAsync(string kind, string more = "", string domain = "domain: centre") =>
         _servers.StartAsync(kind, $"leafnodes {{ listen: \"127.0.0.1:{_port}\" }}\n{more}", domain);
 
-    /// <summary>Starts another leaf without a domain, whose stream <c>LAST</c> has the forwarded subjects.</summary>
-    private async Task<StreamClient> StartDepotAsync(string limits)
+    /// <summary>Starts another leaf without a domain, whose stream has the forwarded subjects.</summary>
+    private async Task<StreamClient> StartDepotAsync(string limits, string stream = "LAST")
     {
         var remote = $"leafnodes {{ remotes: [ {{ url: \"nats-leaf://centre:centre@127.0.0.1:{_port}\" }} ] }}";
         var depot = await _servers.ConnectAsync(await _servers.StartAsync(NatsServer, remote));
-        await depot.Connection.AskJetStreamAsync("STREAM.CREATE.LAST", $$"""{"name":"LAST","subjects":["SALES.>"],{{limits}} }""");
+        await depot.Connection.AskJetStreamAsync($"STREAM.CREATE.{stream}", $$"""{"name":"{{stream}}","subjects":["SALES.>"],{{limits}} }""");
         return depot;
     }
 

@@ -56,6 +56,9 @@ public sealed class HubConnections
 /// <summary>One connection to a hub, over which stored messages are forwarded. One caller at a time.</summary>
 public sealed class HubConnection
 {
+    /// <summary>A Bayou ends the connection at a longer line. This leaves room for the reply subject and the queue groups.</summary>
+    private const int MaxSubjectBytes = LeafSession.MaxControlLineBytes - 1024;
+
     private readonly LeafConnection _hub;
     private readonly HubConnections _owner;
     private readonly MessageDispatcher _dispatcher;
@@ -95,6 +98,7 @@ public sealed class HubConnection
     public HubObstacle Send(in PublishedMessage message) =>
         !_hub.TakesHeaders ? HubObstacle.NoHeaders
         : message.Headers.Length + message.Payload.Length > _hub.MaxPayloadBytes ? HubObstacle.TooLarge
+        : message.Subject.Length > MaxSubjectBytes && !_hub.Terms.IsNatsServer ? HubObstacle.LongSubject
         : _hub.PendingBytes > _hub.MaxPendingBytes ? HubObstacle.Congested
         : _dispatcher.TryForward(_hub, message, IsForApi(message.Subject)) ? HubObstacle.None
         : HubObstacle.Unwanted;
@@ -115,6 +119,9 @@ public enum HubObstacle
 
     /// <summary>The message exceeds the hub's <c>max_payload</c>.</summary>
     TooLarge,
+
+    /// <summary>The subject does not fit into a line that the hub takes.</summary>
+    LongSubject,
 
     /// <summary>More than <c>max_pending</c> waits to be sent.</summary>
     Congested,

@@ -124,7 +124,23 @@ public sealed class OutboxRulesTests
 
         var kept = former with { Subjects = ["other"], Metadata = new Dictionary<string, string> { [OutboxOwners.OwnerKey] = "$FORWARD_a" } };
         Assert.Equal("$FORWARD", new OutboxOwners(remotes, "A").Choose(forwards[0], [kept]));
-        Assert.Throws<IOException>(() => new OutboxOwners(remotes, "A").Choose(forwards[2], [kept]));
+        Assert.Equal("$FORWARD_2", new OutboxOwners(remotes, "A").Choose(forwards[2], [kept]));
+    }
+
+    /// <summary>A forward is a name and a subject. The outboxes are <c>$FORWARD_x</c> with the subject <c>a</c>, and <c>$FORWARD_y</c> with <c>b</c>.</summary>
+    [Theory]
+    [InlineData("x:b y:a", "$FORWARD_y $FORWARD_x")]
+    [InlineData("y:a z:b", "$FORWARD_x $FORWARD_y")]
+    [InlineData("z:a x:c y:b", "$FORWARD_x $FORWARD_x_2 $FORWARD_y")]
+    [InlineData("x:c y:*", "$FORWARD_x $FORWARD_y")]
+    [InlineData("x:b", "$FORWARD_x")]
+    public void WaitingMessages_GoWithTheirSubjects_UnlessTheyWouldStayBehind(string edited, string chosen)
+    {
+        StreamConfig[] outboxes = [new() { Name = "$FORWARD_x", Subjects = ["a"] }, new() { Name = "$FORWARD_y", Subjects = ["b"] }];
+        var forwards = edited.Split(' ').Select(static one => new ForwardOptions { Name = one[..1], Subjects = [one[2..]] }).ToList();
+        var owners = new OutboxOwners(forwards.ConvertAll(static forward => new LeafRemote { Account = "A", Forward = forward }), "A");
+
+        Assert.Equal(chosen, string.Join(' ', forwards.Select(forward => owners.Choose(forward, outboxes))));
     }
 
     private static StoredMessage Message(ulong sequence, string subject, int bytes) => new(sequence, 9, subject, [], new byte[bytes]);
